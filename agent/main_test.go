@@ -5,11 +5,14 @@ import (
 	"runtime"
 	"strconv"
 	"testing"
+
+	"github.com/clustervision/luna/internal/image/sandbox"
 )
 
 // TestMain runs twice as many tests at a time as Go would, because they wait for elections and timeouts for most of their time.
 // The option -parallel still takes precedence, since m.Run reads the command line afterwards.
 func TestMain(m *testing.M) {
+	sandbox.ChrootChild() // a build starts the test binary again
 	if err := flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0))); err != nil {
 		panic(err)
 	}

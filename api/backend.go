@@ -352,6 +352,8 @@ type PackRequest struct {
 	Rebuild  bool `json:"rebuild,omitempty" doc:"build the initrds even if nothing that goes into them has changed"`
 	Verbose  bool `json:"verbose,omitempty" doc:"send the log of dracut also if the build succeeds"`
 
+	Comment string `json:"comment,omitempty" doc:"note about the version: one line of at most 200 characters; heads up to release 2.1.0 ignore it"`
+
 	Test *TestOptions `json:"test,omitempty" doc:"options for the route tested-pack"`
 }
 

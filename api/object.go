@@ -96,6 +96,7 @@ type Version struct {
 	Draft          bool   `json:"draft,omitempty" doc:"the osimage is staged, and the version is ready and waits for its first promotion"`
 	Promoted       bool   `json:"promoted,omitempty" doc:"the osimage is staged, and the version has been promoted"`
 	PromotedGroups string `json:"promoted_groups,omitempty" doc:"hostlist of the groups whose promoted version this is now"`
+	Comment        string `json:"comment,omitempty" doc:"note that was given to the build"`
 }
 
 // Results of a Version.
@@ -324,6 +325,7 @@ func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
 			w.Size += a.Size
 		}
 		w.describePromotion(inv, o, v)
+		w.Comment = v.Comment
 		w.LastGood = good != nil && good.ID == v.ID
 		w.FailedOn = canary.FailedOn(inv, v.ID)
 		if w.FailedOn != "" {

@@ -223,6 +223,7 @@ func (s *server) objects() {
 		return &body[[]string]{k}, err
 	})
 	versionRoutes(s)
+	contentsRoutes(s)
 	hardwareRoutes(s)
 	caRoute(s)
 }

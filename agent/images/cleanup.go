@@ -38,11 +38,19 @@ func (k *keeper) cleanUp(ctx context.Context) {
 	k.removeFiles(ctx)
 }
 
+// storedFiles returns the artifacts of a version, and its package list.
+func storedFiles(v *inventory.ImageVersion) []inventory.Artifact {
+	if v.PackageList == "" {
+		return v.Artifacts()
+	}
+	return append(v.Artifacts(), inventory.Artifact{SHA256: v.PackageList})
+}
+
 // neededBy returns the artifacts of all versions.
 func neededBy(inv *inventory.Inventory) map[string]bool {
 	sums := map[string]bool{}
 	for v := range inv.Versions() {
-		for _, a := range v.Artifacts() {
+		for _, a := range storedFiles(v) {
 			sums[a.SHA256] = true
 		}
 	}
@@ -143,7 +151,7 @@ func (i *Images) needed(inv *inventory.Inventory) map[string]bool {
 		sums[u.SHA256] = true
 	}
 	for _, v := range i.deletedVersions() {
-		for _, a := range v.Artifacts() {
+		for _, a := range storedFiles(&v.ImageVersion) {
 			sums[a.SHA256] = true
 		}
 	}
@@ -169,7 +177,7 @@ func (i *Images) removeDeleted(ctx context.Context, enough func() bool) (removed
 			break
 		}
 		needed := i.needed(i.mesh.View()) // an undo may have restored the version
-		for _, a := range v.Artifacts() {
+		for _, a := range storedFiles(&v.ImageVersion) {
 			if needed[a.SHA256] {
 				continue
 			}

@@ -54,6 +54,7 @@ func (i *Images) Run(ctx context.Context, busy func() bool) error {
 	all, ctx := errgroup.WithContext(ctx)
 	all.Go(func() error { return s.Run(ctx) })
 	all.Go(func() error { k.run(ctx); return nil })
+	all.Go(func() error { i.keepLists(ctx); return nil })
 	return all.Wait()
 }
 

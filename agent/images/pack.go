@@ -47,6 +47,9 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 	if r.Rebuild && (r.Tree || r.CopyBoot) {
 		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "--image and --copy-boot build no initrd: leave out that option or --rebuild")
 	}
+	if err := checkComment(name, r.Comment); err != nil {
+		return err
+	}
 	limited, cancel := context.WithTimeout(ctx, cleanupTime)
 	defer cancel()
 	if !i.lockPacking(limited, func(api.JobEvent) {}) { // after an event, a refusal would have the HTTP status 200
@@ -120,6 +123,7 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 	p.copyBoot = r.CopyBoot
 	p.rebuild = r.Rebuild
 	p.verbose = r.Verbose
+	p.comment = r.Comment
 	if r.Tree || r.Boot {
 		if err := p.reuse(r); err != nil {
 			return err
@@ -187,7 +191,7 @@ func (p *packer) announce(c inventory.PublishVersion) {
 // full disk, the local head could not remove them later.
 func (i *Images) discard(v inventory.ImageVersion, before []string) {
 	needed := i.needed(i.mesh.View()) // another head may have published the same artifact meanwhile
-	for _, a := range v.Artifacts() {
+	for _, a := range storedFiles(&v) {
 		if a.SHA256 == "" || needed[a.SHA256] || slices.Contains(before, a.SHA256) {
 			continue
 		}
@@ -205,6 +209,7 @@ type packer struct {
 	groups   []*inventory.Group // of the osimage
 	kernel   initrd.Kernel
 	progress func(api.JobEvent)
+	comment  string
 	// arch is the architecture of the tree, or "". installer is the path of luna-install for this architecture.
 	arch, installer string
 	copyBoot        bool // use the initrd of the tree
@@ -241,6 +246,8 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	} else if err := p.packBoot(ctx, &v); err != nil {
 		return v, err
 	}
+	v.Comment = p.storableComment()
+	v.PackageList = p.packageList(ctx)
 	if old := p.oldTree; old != nil {
 		v.Root, v.UnpackedSize, v.NetworkManagers = old.Root, old.UnpackedSize, old.NetworkManagers
 		v.UIDs, v.GIDs, v.DiskTools = old.UIDs, old.GIDs, old.DiskTools

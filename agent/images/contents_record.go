@@ -1,0 +1,88 @@
+package images
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/clustervision/luna/internal/image/inputs"
+	"github.com/clustervision/luna/internal/image/pkglist"
+	"github.com/clustervision/luna/internal/image/sandbox"
+	"github.com/clustervision/luna/inventory"
+)
+
+// maxComment is the number of characters of the comment of a version, which shares a line of a table with other notes.
+const maxComment = 200
+
+func checkComment(osimage, comment string) error {
+	isUnprintable := func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp) }
+	if length := utf8.RuneCountInString(comment); length > maxComment {
+		return inventory.Errorf(inventory.KindInvalid, "osimage", osimage, "the comment has %d characters: write at most %d", length, maxComment)
+	}
+	if strings.ContainsFunc(comment, isUnprintable) {
+		return inventory.Errorf(inventory.KindInvalid, "osimage", osimage, "the comment has a line break or another control character: write one line of text")
+	}
+	return nil
+}
+
+// storesContents reports whether the format of the cluster has the comment and the package list of a version.
+func (p *packer) storesContents() bool { return p.start.Format() >= inventory.FormatVersionContents }
+
+// storableComment returns the comment, or warns that the heads cannot store it.
+func (p *packer) storableComment() string {
+	if p.comment == "" || p.storesContents() {
+		return p.comment
+	}
+	p.warn("the comment is not stored, because a head has an older release of Luna: upgrade all heads, and build again with the comment")
+	return ""
+}
+
+// packageList returns the hash of the list of the packages in the root file system, or "" if they are unknown. It is to run directly
+// before packTree, which notices later changes of the tree.
+func (p *packer) packageList(ctx context.Context) string {
+	if p.oldTree != nil {
+		return p.oldTree.PackageList
+	}
+	commands := pkglist.Commands(p.osimage.Path)
+	if len(commands) == 0 || !p.storesContents() {
+		return ""
+	}
+	run := func(recorder *inputs.Recorder) (stepResult, error) {
+		list, err := p.queryPackages(ctx, commands, recorder)
+		if errors.Is(err, sandbox.ErrNotObserved) {
+			recorder.Doubt(err)
+			list, err = p.queryPackages(ctx, commands, recorder)
+		}
+		if err != nil {
+			return stepResult{}, err
+		}
+		stored, err := p.add(ctx, "packages", func(w io.Writer) error {
+			_, err := io.WriteString(w, list.Text())
+			return err
+		})
+		return stepResult{Artifact: stored}, err
+	}
+	result, err := p.quietResult(step{name: "package list", settings: []setting{{"the package manager", fmt.Sprint(commands)}}, run: run})
+	if err != nil && ctx.Err() == nil {
+		p.warn("this build records no packages: " + err.Error())
+	}
+	return result.Artifact.SHA256
+}
+
+func (p *packer) queryPackages(ctx context.Context, commands [][]string, recorder *inputs.Recorder) (pkglist.List, error) {
+	work, err := os.MkdirTemp(p.mesh.Config.DataDir, WorkDir)
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(work)
+	box := sandbox.Isolated{Tree: p.osimage.Path, Work: work}
+	if recorder.Complete() {
+		box.Observer = recorder
+	}
+	return pkglist.Query(ctx, box, commands)
+}

@@ -1,0 +1,119 @@
+package images
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/internal/image/pkglist"
+	"github.com/clustervision/luna/inventory"
+)
+
+func inventoryWith(format int, records ...any) *inventory.Inventory {
+	tx := inventory.Empty().Begin()
+	tx.Enter(format, time.Now())
+	for _, r := range records {
+		tx.Put(r)
+	}
+	return tx.Commit(1)
+}
+
+// packerWithRPM returns a packer whose rpm prints another version in each run.
+func packerWithRPM(t *testing.T, format int) *packer {
+	imagetest.NeedRoot(t)
+	p := packerWithoutDracut(t, "", imagetest.KernelModule(t))
+	p.mesh.Config.DataDir = t.TempDir()
+	p.start = inventoryWith(format)
+	imagetest.AddProgram(t, p.osimage.Path, "sh")
+	const script = "#!/bin/sh\nread name </db; read version </proc/sys/kernel/random/uuid; printf 'installed\\t%s\\t%s\\tall\\n' $name $version"
+	imagetest.Must(t, os.WriteFile(p.osimage.Path+"/bin/rpm", []byte(script), 0o755))
+	imagetest.Write(t, p.osimage.Path, map[string]string{"db": "a\n", "etc/motd": ""})
+	return p
+}
+
+func TestPackageListIsAStep(t *testing.T) {
+	p := packerWithRPM(t, inventory.FormatVersionContents)
+	first := p.packageList(t.Context())
+	imagetest.Write(t, p.osimage.Path, map[string]string{"etc/motd": "hello"})
+	if got := p.packageList(t.Context()); got != first || got == "" {
+		t.Errorf("after an unrelated change, the list is %q, want %q. Warnings: %q", got, first, p.warnings)
+	}
+	imagetest.Write(t, p.osimage.Path, map[string]string{"db": "b\n"})
+	if got := p.packageList(t.Context()); got == first || got == "" {
+		t.Errorf("after a change of the database, the list is %q. Warnings: %q", got, p.warnings)
+	}
+}
+
+func TestContentsDuringAnUpgrade(t *testing.T) {
+	p := packerWithRPM(t, inventory.FormatVersionContents-1)
+	p.comment = "note"
+	before, err := p.pack(t.Context())
+	imagetest.Must(t, err)
+	if before.Comment != "" || before.PackageList != "" || !strings.Contains(strings.Join(p.warnings, "\n"), "the comment is not stored") {
+		t.Errorf("got the comment %q, the list %q and the warnings %q", before.Comment, before.PackageList, p.warnings)
+	}
+	p.start = inventoryWith(inventory.FormatVersionContents)
+	after, err := p.pack(t.Context())
+	imagetest.Must(t, err)
+	if after.ID != before.ID || after.Comment != "note" || after.PackageList == "" {
+		t.Errorf("after the upgrade, version %s is %s with the comment %q and the list %q", before.ID, after.ID, after.Comment, after.PackageList)
+	}
+}
+
+func TestDefaultsOfDiff(t *testing.T) {
+	returned := &inventory.Proof{Version: "b", Trials: []inventory.Trial{{Returned: true}}}
+	for _, c := range []struct {
+		name, withdrawn, hasRun, replicating string
+		proof                                *inventory.Proof
+		want                                 string // FROM and TO; empty for a refusal
+	}{
+		{name: "no version has run", want: "cd"},
+		{name: "an earlier version has run", hasRun: "a", want: "ad"},
+		{name: "a canary has returned", hasRun: "a", proof: returned, want: "bd"},
+		{name: "nodes boot another version", hasRun: "a", replicating: "d", want: "cd"},
+		{name: "after a rollback", withdrawn: "d", hasRun: "d", want: "bc"},
+		{name: "no earlier version", withdrawn: "b,c,d"},
+		{name: "all are rolled back", withdrawn: "a,b,c,d"},
+	} {
+		image := &inventory.OSImage{ID: 1, Name: "compute"}
+		image.Withdrawn = c.withdrawn
+		records := []any{image}
+		for i, id := range []string{"a", "b", "c", "d"} {
+			v := &inventory.ImageVersion{ID: id, Image: image.ID, HasRun: id == c.hasRun, Ready: id != c.replicating}
+			v.Serial = uint64(i + 1)
+			records = append(records, v)
+		}
+		if c.proof != nil {
+			records = append(records, c.proof)
+		}
+		got := ""
+		from, to, err := versionsToCompare(inventoryWith(inventory.FormatVersion, records...), "compute", "", "")
+		if !errors.Is(err, inventory.ErrRefused) {
+			imagetest.Must(t, err)
+			got = from.ID + to.ID
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestChangedPackagesOfOneName(t *testing.T) {
+	before, err := pkglist.Parse("glibc\t2\ti686\nglibc\t2\tx86_64\nkernel\t1\tx86_64\nkernel\t2\tx86_64\n")
+	imagetest.Must(t, err)
+	after, err := pkglist.Parse("glibc\t2\tx86_64\nkernel\t2\tx86_64\nkernel\t3\tx86_64\n")
+	imagetest.Must(t, err)
+	want := []api.PackageChange{
+		{Name: "glibc", Arch: "i686", From: []string{"2"}, To: []string{}},
+		{Name: "kernel", Arch: "x86_64", From: []string{"1", "2"}, To: []string{"2", "3"}},
+	}
+	if diff := cmp.Diff(want, changedPackages(before, after)); diff != "" {
+		t.Error(diff)
+	}
+}

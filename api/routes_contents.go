@@ -1,0 +1,114 @@
+package api
+
+import (
+	"context"
+	"net/url"
+	"time"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// ContentsBackend tells what the versions of an osimage contain. It is an optional part of a [Backend].
+type ContentsBackend interface {
+	// DiffVersions compares two versions. An ID may be abbreviated, and an empty ID selects the default.
+	DiffVersions(ctx context.Context, image, from, to string, withPaths bool) (VersionDiff, error)
+	// Packages returns the packages whose names match a shell pattern. An empty pattern selects all.
+	Packages(ctx context.Context, image, pattern string) (ImagePackages, error)
+}
+
+// VersionDiff has the differences between two versions of an osimage.
+type VersionDiff struct {
+	From     ComparedVersion `json:"from"`
+	To       ComparedVersion `json:"to"`
+	Packages []PackageChange `json:"packages" doc:"null if the packages of a version are unknown"`
+	Paths    []PathChange    `json:"paths" doc:"null without the role admin"`
+	Unknown  []string        `json:"unknown" doc:"reasons why packages or paths are null, one sentence each"`
+}
+
+// ComparedVersion is one side of a VersionDiff.
+type ComparedVersion struct {
+	ID      string    `json:"id"`
+	Created time.Time `json:"created"`
+	KernVer string    `json:"kernver" doc:"version of the kernel"`
+	Comment string    `json:"comment,omitempty"`
+}
+
+// PackageChange has the installed versions of a package on both sides. Kernels can have several.
+type PackageChange struct {
+	Name string   `json:"name"`
+	Arch string   `json:"arch"`
+	From []string `json:"from" doc:"empty for an added package"`
+	To   []string `json:"to" doc:"empty for a removed package"`
+}
+
+// PathChange is a path that differs between two versions.
+type PathChange struct {
+	Path       string   `json:"path"`
+	Change     string   `json:"change" enum:"added,removed,changed"`
+	Properties []string `json:"properties,omitempty" doc:"what has changed: type, content, link, mode, owner, attributes"`
+}
+
+// ImagePackages has the packages of the versions of an osimage.
+type ImagePackages struct {
+	Packages []PackageUse      `json:"packages"`
+	Unknown  []UnknownPackages `json:"unknown" doc:"versions and nodes that may have the packages, too"`
+}
+
+// PackageUse is a version of a package, with its nodes.
+type PackageUse struct {
+	Name          string   `json:"name"`
+	Version       string   `json:"version"`
+	Arch          string   `json:"arch"`
+	ImageVersions []string `json:"image_versions" doc:"IDs of the versions of the osimage that have the package, the newest first"`
+	Nodes         string   `json:"nodes" doc:"hostlist of the nodes that install or run these versions, or have them on their disks"`
+	Restored      string   `json:"restored,omitempty" doc:"hostlist of the nodes that ran these versions at the time of a restored backup"`
+}
+
+// UnknownPackages is a version or a set of nodes whose packages are unknown.
+type UnknownPackages struct {
+	Version string `json:"version,omitempty" doc:"ID of the version; missing for nodes without a known version"`
+	Reason  string `json:"reason"`
+	Nodes   string `json:"nodes" doc:"hostlist"`
+}
+
+func contentsRoutes(s *server) {
+	unsupported := inventory.Errorf(inventory.KindRefused, "", "", "this server does not know the contents of versions")
+	on(s, RoleReader, "GET", "/v1/osimages/{name}/diff", "Compare the packages of two versions of an osimage, and for admins also the paths", func(ctx context.Context, in *struct {
+		Name string `path:"name"`
+		From string `query:"from" doc:"ID of a version, or its beginning; by default the version that nodes boot, or else an earlier one"`
+		To   string `query:"to" doc:"ID of a version, or its beginning; by default the newest version that is not rolled back"`
+	},
+	) (*body[VersionDiff], error) {
+		contents, ok := backend(ctx).(ContentsBackend)
+		if !ok {
+			return nil, unsupported
+		}
+		// Paths name the files in private directories, and cost the head a read of both versions.
+		withPaths := caller(ctx).Role >= RoleAdmin
+		d, err := contents.DiffVersions(ctx, in.Name, in.From, in.To, withPaths)
+		return &body[VersionDiff]{d}, err
+	})
+	on(s, RoleReader, "GET", "/v1/osimages/{name}/packages", "List the packages of the versions of an osimage, with the nodes that run them", func(ctx context.Context, in *struct {
+		Name    string `path:"name"`
+		Pattern string `query:"pattern" maxLength:"200" doc:"shell pattern for the whole name of a package; all packages by default"`
+	},
+	) (*body[ImagePackages], error) {
+		contents, ok := backend(ctx).(ContentsBackend)
+		if !ok {
+			return nil, unsupported
+		}
+		all, err := contents.Packages(ctx, in.Name, in.Pattern)
+		return &body[ImagePackages]{all}, err
+	})
+}
+
+// DiffVersions compares two versions of an osimage. An ID may be abbreviated, and an empty ID selects the default.
+func (c *Client) DiffVersions(ctx context.Context, image, from, to string) (VersionDiff, error) {
+	query := url.Values{"from": {from}, "to": {to}}
+	return fetch[VersionDiff](ctx, c, "GET", p("/v1/osimages/%s/diff?", image)+query.Encode(), nil)
+}
+
+// Packages returns the packages of an osimage whose names match a shell pattern. An empty pattern selects all.
+func (c *Client) Packages(ctx context.Context, image, pattern string) (ImagePackages, error) {
+	return fetch[ImagePackages](ctx, c, "GET", p("/v1/osimages/%s/packages?pattern=", image)+url.QueryEscape(pattern), nil)
+}
