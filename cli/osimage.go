@@ -18,8 +18,8 @@ import (
 func osimageCommand(a *app) *cobra.Command {
 	return objectCommand(a, "osimage", "Manage osimages, the operating systems of the nodes", "  luna osimage build compute",
 		osimageList(a), osimageShow(a), osimageAdd(a), exactOptions(osimageSet(a)), asChange(osimageSet(a), fieldNames("osimage")...),
-		osimageVersions(a), osimageKernels(a), osimageShell(a), osimagePack(a), osimageTest(a), osimageImport(a), osimageUnpack(a), osimageGrab(a), osimageClone(a), osimageSync(a), osimageRollback(a),
-		osimagePromote(a))
+		osimageVersions(a), osimageDiff(a), osimagePackages(a), osimageKernels(a), osimageShell(a), osimagePack(a), osimageTest(a), osimageImport(a), osimageUnpack(a),
+		osimageGrab(a), osimageClone(a), osimageSync(a), osimagePromote(a), osimageRollback(a))
 }
 
 func osimageList(a *app) *cobra.Command {

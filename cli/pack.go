@@ -47,6 +47,7 @@ Ctrl-C only ends the wait.
 If the image directory is not based on the newest version, the command warns. If another head
 has built that version, the command publishes nothing without --force.`,
 		Example: `  luna osimage build compute
+  luna osimage build compute --comment 'update of OpenSSL'
   luna osimage build compute --rebuild --verbose
   luna osimage build compute --test`,
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) (err error) {
@@ -63,6 +64,7 @@ has built that version, the command publishes nothing without --force.`,
 			if err != nil {
 				return err
 			}
+			warnOfLostComment(ctx, s, r.Comment)
 			if wait {
 				err = waitReplicated(ctx, s, version)
 			}
@@ -79,8 +81,9 @@ has built that version, the command publishes nothing without --force.`,
 	f.BoolVar(&r.Force, "force", false, "also build from an image directory that lacks the changes of another head")
 	f.BoolVar(&r.Rebuild, "rebuild", false, "build the initrds even if they are up to date")
 	f.BoolVarP(&r.Verbose, "verbose", "v", false, "print the log of dracut also if the build succeeds")
+	f.StringVar(&r.Comment, "comment", "", "note about the version: one line of at most 200 characters")
 	test.declareOptional(c)
-	syntax12.Modern(c, "wait", "force", "rebuild", "verbose")
+	syntax12.Modern(c, "wait", "force", "rebuild", "verbose", "comment")
 	c.MarkFlagsMutuallyExclusive("image", "boot")
 	c.MarkFlagsMutuallyExclusive("rebuild", "image")
 	c.MarkFlagsMutuallyExclusive("rebuild", "copy_boot")

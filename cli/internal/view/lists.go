@@ -71,7 +71,7 @@ func VersionList(versions []api.Version) *Table {
 	t := &Table{Header: []string{"Version", "Built", "Size", "State", "Heads", "Notes"}}
 	for i, v := range versions {
 		notes := append([]string{"kernel " + v.KernVer}, versionNotes(v, i == 0)...)
-		t.Add(shortID(v.ID), shortTime(v.Created), size(v.Size), released(versionState(v)), inventory.CompressHostlist(v.Heads), released(strings.Join(notes, "; ")))
+		t.Add(shortID(v.ID), shortTime(v.Created), size(v.Size), released(versionState(v)), inventory.CompressHostlist(v.Heads), withComment(released(strings.Join(notes, "; ")), v.Comment))
 	}
 	return t
 }

@@ -33,6 +33,9 @@ func versionsCell(versions []api.Version) string {
 		for _, note := range versionNotes(v, i == 0) {
 			lines = append(lines, "  "+note)
 		}
+		if v.Comment != "" {
+			lines = append(lines, "  comment: "+v.Comment)
+		}
 	}
 	return strings.Join(lines, "\n")
 }

@@ -130,6 +130,7 @@ func OSImageSettings(o api.OSImage) *Table {
 	}
 	if v, ok := bootVersion(o); ok {
 		t.Add("Nodes boot", fmt.Sprintf("%s, built %s, %s", v.ID, shortTime(v.Created), size(v.Size)))
+		t.Add("Build comment", v.Comment)
 		if v.OldInitrd {
 			t.Add("Initrd", "from an earlier release, or copied: luna osimage build "+o.Name)
 		}
