@@ -94,6 +94,7 @@ func TestSite(t *testing.T) {
 		t.Run("rollback", func(t *testing.T) {
 			t.Parallel()
 			rollback(t, q.with(t), filepath.Join(s.Lab.Dir(), "rolled"))
+			buildComment(t, q.with(t), filepath.Join(s.Lab.Dir(), "noted"))
 		})
 		t.Run("galaxy", func(t *testing.T) {
 			t.Parallel()

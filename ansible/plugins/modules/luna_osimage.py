@@ -73,6 +73,11 @@ options:
     description: With O(pack), build the initrds even if nothing that goes into them has changed.
     type: bool
     default: false
+  build_comment:
+    description:
+      - With O(pack), store a note with the version, as one line of at most 200 characters.
+      - If the result is an existing version, the note replaces its note, and the task reports a change if they differ.
+    type: str
   rollback_to:
     description:
       - Let the nodes boot the version with this ID, and withdraw all newer versions. The first digits of the ID are enough.
@@ -251,6 +256,15 @@ def wait_replicated(task, version):
         time.sleep(REPLICATE_POLL)
 
 
+def check_comment(task, version, before):
+    """Note a change of the comment of a version, and warn if an older head has ignored the comment."""
+    old, new = [{v["id"]: v.get("comment") for v in image["versions"]}.get(version) for image in (before, task.get())]
+    if new != old:
+        task.changed = True
+    if new != task.params["build_comment"]:
+        task.module.warn("version %s lacks the build_comment: upgrade all heads, and run the task again" % version)
+
+
 def pack(task):
     """Pack the tree."""
     before = task.get()
@@ -260,7 +274,10 @@ def pack(task):
         task.messages.append("osimage %s would be packed" % task.name)
         return
     request = {option: task.params[option] for option in ("copy_boot", "force", "rebuild")}
+    request["comment"] = task.params["build_comment"]
     made = run_job(task, "pack", request, packs=True).get("version")
+    if request["comment"]:
+        check_comment(task, made, before)
     if made not in [v["id"] for v in before["versions"]]:
         task.changed = True
     task.messages.append("osimage %s is packed: version %s" % (task.name, made))
@@ -331,6 +348,7 @@ def main():
         )),
         copy_boot=dict(type="bool", default=False),
         rebuild=dict(type="bool", default=False),
+        build_comment=dict(type="str"),
         rollback_to=dict(type="str"),
         platform=dict(type="str"),
         registry_username=dict(type="str"),
@@ -366,7 +384,7 @@ def main():
             if before:
                 task.apply(fields)
             # The settings of a new osimage must be stored before its first pack.
-            plain_pack = p["pack"] and not p["copy_boot"] and not p["rebuild"]
+            plain_pack = p["pack"] and not p["copy_boot"] and not p["rebuild"] and not p["build_comment"]
             packed = import_tree(task, before, plain_pack and bool(before or not fields))
             if not before and not task.check:
                 task.apply(fields)
