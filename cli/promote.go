@@ -2,14 +2,11 @@ package cli
 
 import (
 	"context"
-	"errors"
-	"slices"
 
 	"github.com/spf13/cobra"
 )
 
 func osimagePromote(a *app) *cobra.Command {
-	var version string
 	c := named(&cobra.Command{
 		Use:   "promote NAME [VERSION]",
 		Short: "Let all groups boot a version of a staged osimage",
@@ -21,24 +18,13 @@ With staged=yes, nodes boot only promoted versions. luna node redeploy promotes 
 build for a group when its canary is healthy, so you need this command only to skip that test.`,
 		Example: `  luna osimage promote compute
   luna osimage promote compute 5f0c2a9b`,
-		RunE: a.do(func(ctx context.Context, s *session) error {
-			w, err := s.Promote(ctx, s.name, version)
-			if err == nil && w.Entry == 0 && !s.DryRun {
-				s.note("nothing was changed: the version is already promoted for all groups")
-			}
-			return s.done(w, err)
-		}),
 	})
-	checkName := c.Args
-	c.Args = func(cmd *cobra.Command, args []string) error {
-		if len(args) < 2 {
-			return checkName(cmd, args)
+	withOperands(a, c, 1, func(ctx context.Context, s *session, version []string) error {
+		w, err := s.Promote(ctx, s.name, version[0])
+		if err == nil && w.Entry == 0 && !s.DryRun {
+			s.note("nothing was changed: the version is already promoted for all groups")
 		}
-		version = args[1]
-		if version == "" { // an empty variable of a script must not promote the newest build
-			return errors.New("argument VERSION: the version is empty")
-		}
-		return checkName(cmd, slices.Delete(slices.Clone(args), 1, 2))
-	}
+		return s.done(w, err)
+	})
 	return c
 }

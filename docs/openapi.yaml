@@ -1236,6 +1236,24 @@ components:
         - node_problems
         - service
       type: object
+    ComparedVersion:
+      additionalProperties: false
+      properties:
+        comment:
+          type: string
+        created:
+          format: date-time
+          type: string
+        id:
+          type: string
+        kernver:
+          description: version of the kernel
+          type: string
+      required:
+        - id
+        - created
+        - kernver
+      type: object
     ConnectReply:
       additionalProperties: false
       properties:
@@ -2525,6 +2543,26 @@ components:
         ssh:
           description: the SSH server must answer; otherwise an answer to pings is enough
           type: boolean
+      type: object
+    ImagePackages:
+      additionalProperties: false
+      properties:
+        packages:
+          items:
+            $ref: "#/components/schemas/PackageUse"
+          type:
+            - array
+            - "null"
+        unknown:
+          description: versions and nodes that may have the packages, too
+          items:
+            $ref: "#/components/schemas/UnknownPackages"
+          type:
+            - array
+            - "null"
+      required:
+        - packages
+        - unknown
       type: object
     ImageStatus:
       additionalProperties: false
@@ -4346,6 +4384,62 @@ components:
         - nodes
         - states
       type: object
+    PackageChange:
+      additionalProperties: false
+      properties:
+        arch:
+          type: string
+        from:
+          description: empty for an added package
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        name:
+          type: string
+        to:
+          description: empty for a removed package
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - name
+        - arch
+        - from
+        - to
+      type: object
+    PackageUse:
+      additionalProperties: false
+      properties:
+        arch:
+          type: string
+        image_versions:
+          description: IDs of the versions of the osimage that have the package, the newest first
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        name:
+          type: string
+        nodes:
+          description: hostlist of the nodes that install or run these versions, or have them on their disks
+          type: string
+        restored:
+          description: hostlist of the nodes that ran these versions at the time of a restored backup
+          type: string
+        version:
+          type: string
+      required:
+        - name
+        - version
+        - arch
+        - image_versions
+        - nodes
+      type: object
     PatchNetbootSettings:
       additionalProperties: false
       properties:
@@ -4353,6 +4447,28 @@ components:
           $ref: "#/components/schemas/NetbootSettings"
       required:
         - Value
+      type: object
+    PathChange:
+      additionalProperties: false
+      properties:
+        change:
+          enum:
+            - added
+            - removed
+            - changed
+          type: string
+        path:
+          type: string
+        properties:
+          description: "what has changed: type, content, link, mode, owner, attributes"
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - path
+        - change
       type: object
     PortMAC:
       additionalProperties: false
@@ -5704,11 +5820,29 @@ components:
             - array
             - "null"
       type: object
+    UnknownPackages:
+      additionalProperties: false
+      properties:
+        nodes:
+          description: hostlist
+          type: string
+        reason:
+          type: string
+        version:
+          description: ID of the version; missing for nodes without a known version
+          type: string
+      required:
+        - reason
+        - nodes
+      type: object
     Version:
       additionalProperties: false
       properties:
         arch:
           description: architecture, such as amd64 or arm64; empty if it is unknown
+          type: string
+        comment:
+          description: note that was given to the build
           type: string
         created:
           format: date-time
@@ -5797,6 +5931,41 @@ components:
         - state
         - heads
         - sha256
+      type: object
+    VersionDiff:
+      additionalProperties: false
+      properties:
+        from:
+          $ref: "#/components/schemas/ComparedVersion"
+        packages:
+          description: null if the packages of a version are unknown
+          items:
+            $ref: "#/components/schemas/PackageChange"
+          type:
+            - array
+            - "null"
+        paths:
+          description: null without the role admin
+          items:
+            $ref: "#/components/schemas/PathChange"
+          type:
+            - array
+            - "null"
+        to:
+          $ref: "#/components/schemas/ComparedVersion"
+        unknown:
+          description: reasons why packages or paths are null, one sentence each
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - from
+        - to
+        - packages
+        - paths
+        - unknown
       type: object
     Warning:
       additionalProperties: false
@@ -9927,6 +10096,46 @@ paths:
       summary: Copy an osimage and its directory on this head
       tags:
         - osimages
+  /v1/osimages/{name}/diff:
+    get:
+      description: "Role: reader"
+      operationId: get-osimages-name-diff
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: ID of a version, or its beginning; by default the version that nodes boot, or else an earlier one
+          explode: false
+          in: query
+          name: from
+          schema:
+            description: ID of a version, or its beginning; by default the version that nodes boot, or else an earlier one
+            type: string
+        - description: ID of a version, or its beginning; by default the newest version that is not rolled back
+          explode: false
+          in: query
+          name: to
+          schema:
+            description: ID of a version, or its beginning; by default the newest version that is not rolled back
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/VersionDiff"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Compare the packages of two versions of an osimage, and for admins also the paths
+      tags:
+        - osimages
   /v1/osimages/{name}/grab:
     post:
       description: "Role: admin"
@@ -10174,6 +10383,9 @@ paths:
                 boot:
                   description: build only the kernel and the initrd
                   type: boolean
+                comment:
+                  description: "note about the version: one line of at most 200 characters; heads up to release 2.1.0 ignore it"
+                  type: string
                 copy_boot:
                   description: copy the initrd from the image directory instead of building an initrd
                   type: boolean
@@ -10244,6 +10456,40 @@ paths:
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
       summary: Build a version from the directory of an osimage on this head
+      tags:
+        - osimages
+  /v1/osimages/{name}/packages:
+    get:
+      description: "Role: reader"
+      operationId: get-osimages-name-packages
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: shell pattern for the whole name of a package; all packages by default
+          explode: false
+          in: query
+          name: pattern
+          schema:
+            description: shell pattern for the whole name of a package; all packages by default
+            maxLength: 200
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ImagePackages"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: List the packages of the versions of an osimage, with the nodes that run them
       tags:
         - osimages
   /v1/osimages/{name}/promote:
@@ -10570,6 +10816,9 @@ paths:
                 boot:
                   description: build only the kernel and the initrd
                   type: boolean
+                comment:
+                  description: "note about the version: one line of at most 200 characters; heads up to release 2.1.0 ignore it"
+                  type: string
                 copy_boot:
                   description: copy the initrd from the image directory instead of building an initrd
                   type: boolean
