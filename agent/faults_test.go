@@ -46,6 +46,7 @@ var faultExamples = []faultExample{
 	{rule: "interfaces", commands: "network set far dhcp=yes gateway=10.2.200.1; group set g ib0= BOOTIF=; group set g eno1.100=far"},
 	{rule: "pins and kernel options", exported: [3]string{"group", "g", `{"version":"2222222222222222"}`}, problem: true},
 	{rule: "withdrawn versions", exported: [3]string{"osimage", "compute", `{"path":"/other","withdrawn":"x"}`}, problem: true},
+	{rule: "not promoted", commands: "osimage set compute staged=yes; osimage set compute withdrawn=1111111111111111", problem: true},
 	{rule: "fips", exported: [3]string{"osimage", "compute", `{"path":"/other","kernopts":"fips=1"}`}, problem: true},
 	{rule: "mac addresses", exported: [3]string{"node", "n1", `{"mac":"02:00:00:00:00:09","bmc_mac":"02:00:00:00:00:09","interfaces":{}}`}, problem: true},
 	{rule: "templates", commands: "group set g vars.rack=1; file add /rack content={{.Vars.rack}} template=yes; group set g vars.rack=", problem: true},

@@ -64,8 +64,8 @@ func resultOf(ctx context.Context, c inventory.Command) *inventory.Inventory {
 func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback) {
 	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, built at %s. The image directory does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
 	if r.Image.Staged {
-		lines[0] = fmt.Sprintf("version %s, built at %s, is the newest of osimage '%s': %s. The image directory does not change",
-			r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"), r.Image.Name, targets.Audience(inv, r.To))
+		lines[0] = fmt.Sprintf("osimage '%s' returns to version %s, built at %s: %s. The image directory does not change",
+			r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"), targets.Audience(inv, r.To))
 	}
 	uses := boothistory.Uses(inv, inv.Nodes())
 	for _, id := range r.Withdrawn {

@@ -152,6 +152,20 @@ func TestImageNotReplicated(t *testing.T) {
 	}
 }
 
+func TestNotPromoted(t *testing.T) {
+	c := newCluster(t)
+	c.change(t, time.Hour, `{"osimages": {"compute": {"staged": true}}}`)
+	artifact := inventory.Artifact{SHA256: strings.Repeat("b", 64), Size: 1, Descriptor: []byte("{}")}
+	c.do(t, time.Minute, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: inventory.ImageVersion{
+		ID: "1123456789abcdef", Created: now, KernVer: "6.1", Root: artifact, Kernel: artifact, Initrd: artifact,
+	}})
+	c.change(t, time.Second, `{"osimages": {"compute": {"withdrawn": "0123456789abcdef"}}}`)
+	f := ruleFor(t, "not-promoted", c.explain(api.NodeState{State: api.NodeNew}))
+	if !strings.Contains(fmt.Sprint(f.Remedies), "luna osimage promote compute") {
+		t.Errorf("remedies %v", f.Remedies)
+	}
+}
+
 // TestRetiredAddress covers a node with the former address of a deleted node.
 func TestRetiredAddress(t *testing.T) {
 	c := newCluster(t)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 
@@ -134,6 +135,14 @@ func OSImageSettings(o api.OSImage) *Table {
 		if v.OldInitrd {
 			t.Add("Initrd", "from an earlier release, or copied: luna osimage build "+o.Name)
 		}
+	}
+	for _, v := range o.Versions {
+		if v.PromotedGroups != "" {
+			t.Add("Promoted", v.ID+" for group "+shorten(v.PromotedGroups, maxHostlist))
+		}
+	}
+	if at := slices.IndexFunc(o.Versions, func(v api.Version) bool { return v.Draft }); at >= 0 {
+		t.Add("Draft", fmt.Sprintf("%s, built %s", o.Versions[at].ID, shortTime(o.Versions[at].Created)))
 	}
 	t.Add("Tests", withTests(map[string]any{}, o)["tests"])
 	return t

@@ -97,7 +97,7 @@ func (c *change) compare(oldGroup *inventory.Group, oldNode *inventory.Node, g *
 		}
 	}
 	wanted, _ := c.after.WantedVersion(g, n)
-	wasDraft := c.before.IsDraft(v, g.ID) && !c.promotes && !c.hadFor(g, v)
+	wasDraft := c.before.IsDraft(v, g.ID) && !c.promotes && !c.regains(g, v)
 	switch {
 	case failedOn != "" && wanted.ID == v.ID:
 		c.add(g, n, fmt.Sprintf("will boot version %s, which has failed on %s", v.ID, failedOn))
@@ -108,11 +108,12 @@ func (c *change) compare(oldGroup *inventory.Group, oldNode *inventory.Node, g *
 	}
 }
 
-// hadFor reports whether a version was promoted for a group, before a rollback has taken it away.
-func (c *change) hadFor(g *inventory.Group, v *inventory.ImageVersion) bool {
-	image, exists := c.before.OSImageByID(v.Image)
+// regains reports whether a group of a staged osimage returns to a version that was promoted for it before, as after an undo.
+func (c *change) regains(g *inventory.Group, v *inventory.ImageVersion) bool {
+	was, existed := c.before.OSImageByID(v.Image)
+	is, _ := c.after.OSImageByID(v.Image)
 	isSame := func(other *inventory.ImageVersion) bool { return other.ID == v.ID }
-	return exists && slices.ContainsFunc(c.before.PromotedVersions(image, g.ID), isSame)
+	return existed && is.Staged && slices.ContainsFunc(c.before.PromotedVersions(was, g.ID), isSame)
 }
 
 func (c *change) failedOn(v *inventory.ImageVersion, g *inventory.Group) string {
