@@ -30,9 +30,10 @@ type faultExample struct {
 	// exported has the type and the name of an object, and fields that only the export of a cluster can store.
 	exported [3]string
 	version  func(*inventory.ImageVersion)
-	head     string // an address of a second head, which is off
-	problem  bool   // the status lists a problem, and not advice
-	silent   bool   // commands do not warn
+	record   func(administrator) // after the commands
+	head     string              // an address of a second head, which is off
+	problem  bool                // the status lists a problem, and not advice
+	silent   bool                // commands do not warn
 }
 
 var faultExamples = []faultExample{
@@ -80,6 +81,9 @@ var faultExamples = []faultExample{
 	{rule: "frontend_port", commands: "cluster set frontend_port=8050"},
 	{rule: "switch login", commands: "switch add sw1 -N cluster -i 10.1.9.9"},
 	{rule: "not built", exported: [3]string{"osimage", "compute", `{"path":"/other"}`}, problem: true, silent: true},
+	{rule: "group behind", commands: "group clone g ahead; osimage set compute staged=yes; osimage promote compute 0123; group set g comment=a", silent: true, record: func(a administrator) {
+		versionSite{administrator: a}.proves("ahead", "1111111111111111")
+	}},
 	{rule: "unreachable", commands: "network set cluster gateway=", problem: true},
 	{rule: "unreachable", commands: "group add empty -o compute -N far"},
 	{rule: "no dhcp", commands: "node add n3 -g g", problem: true, silent: true},
@@ -124,6 +128,9 @@ func (e faultExample) check(t *testing.T) {
 	var printed string
 	for command := range strings.SplitSeq(e.commands, "; ") {
 		printed = a.luna(command)
+	}
+	if e.record != nil {
+		e.record(a)
 	}
 	a.statusRepeats(printed)
 

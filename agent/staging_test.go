@@ -67,16 +67,18 @@ func TestStaging(t *testing.T) {
 	s.proves("compute", draft)
 	s.boots(draft, "n2")
 	s.boots(firstVersion, "n3")
+	s.luna("cluster status", "not yet for group 'gpu': luna node redeploy %gpu --version "+draft)
 	s.luna("group add login -o compute -N cluster")
 	s.luna("node add n4 -g login --mac 52:54:00:00:00:04")
 	s.boots(draft, "n4")
+	s.runs("n1", draft)
 	if _, err := s.head.TryDo(inventory.DeleteVersion{Version: firstVersion}); err == nil || !strings.Contains(err.Error(), "is promoted for group 'gpu'") {
 		t.Errorf("deletion of the promoted version of a group: %v", err)
 	}
 	s.luna("undo " + setting) // passes over the promotion
 	s.boots(draft, "n2")
 
-	s.luna("osimage promote compute --dry-run", "after this change, version "+draft+" is promoted")
+	s.luna("osimage promote compute --dry-run", "after this change, version "+draft+" is promoted", "gpu: "+firstVersion+" -> "+draft)
 	s.boots(firstVersion, "n3")
 	s.luna("osimage promote compute", "nodes of group compute,gpu,login get it")
 	s.boots(draft, "n3")
@@ -92,7 +94,12 @@ func TestStaging(t *testing.T) {
 	s.boots(draft, "n2")
 	s.luna("osimage set compute staged=no", "will boot version "+firstVersion)
 	s.luna("undo")
-	s.boots(firstVersion, "n2") // the version that nodes got when staging was switched on
+	s.boots(draft, "n2")
+	s.boots(firstVersion, "n3")
+	s.luna("osimage set compute staged=no")
+	untried := s.pack("compute", "b")
+	s.luna("osimage set compute staged=yes", "version "+untried+" of osimage 'compute' counts as promoted, although")
+	s.boots(untried, "n2", "n3")
 }
 
 func TestStagedWayBack(t *testing.T) {
@@ -109,8 +116,9 @@ func TestStagedWayBack(t *testing.T) {
 	s.keeps(append(drafts[1:], firstVersion, second)...)
 
 	before := s.export()
-	s.luna("osimage rollback compute", "returns to version "+firstVersion, "version "+second+" is rolled back")
+	s.luna("osimage rollback compute", "nodes of group compute change from version "+second+" to "+firstVersion, "version "+second+" is rolled back")
 	s.boots(firstVersion, "n1")
+	s.luna("osimage promote compute", "nothing was changed")
 	s.refused("osimage promote compute 2222", "is rolled back")
 	s.luna("apply --dry-run -f "+before, "version "+second+" of osimage 'compute' is no longer rolled back: nodes of group compute get it")
 	s.luna("undo", "is no longer rolled back")

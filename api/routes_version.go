@@ -23,13 +23,14 @@ func versionRoutes(s *server) {
 		To   string `query:"to" doc:"ID of the version, or its beginning; by default the newest earlier version that has run and has not failed"`
 	},
 	) (*body[Written], error) {
-		r, err := inventory.RollbackOf(backend(ctx).View(), in.Name, in.To)
+		before := backend(ctx).View()
+		r, err := inventory.RollbackOf(before, in.Name, in.To)
 		if err != nil {
 			return nil, err
 		}
 		out, err := s.write(ctx, r.Change())
 		if err == nil && (out.Body.Entry != 0 || len(out.Body.Changes) > 0) {
-			describeRollback(&out.Body, resultOf(ctx, r.Change()), r)
+			describeRollback(&out.Body, before, resultOf(ctx, r.Change()), r)
 		}
 		return out, err
 	})
@@ -61,11 +62,10 @@ func resultOf(ctx context.Context, c inventory.Command) *inventory.Inventory {
 }
 
 // describeRollback adds the new boot version, and the nodes that still run the withdrawn versions.
-func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback) {
+func describeRollback(w *Written, before, inv *inventory.Inventory, r inventory.Rollback) {
 	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, built at %s. The image directory does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
 	if r.Image.Staged {
-		lines[0] = fmt.Sprintf("osimage '%s' returns to version %s, built at %s: %s. The image directory does not change",
-			r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"), targets.Audience(inv, r.To))
+		lines[0] = targets.Moves(before, inv, r.Image.ID) + ". The image directory does not change"
 	}
 	uses := boothistory.Uses(inv, inv.Nodes())
 	for _, id := range r.Withdrawn {
@@ -75,7 +75,7 @@ func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback
 		}
 		lines = append(lines, line)
 	}
-	if failedOn := canary.FailedOn(inv, r.To.ID); failedOn != "" {
+	if failedOn := canary.FailedOn(inv, r.To.ID); failedOn != "" && !r.Image.Staged {
 		lines[0] = fmt.Sprintf("version %s is the newest version of osimage '%s', but has failed on %s. While a good version exists, other nodes boot that one: see luna status", r.To.ID, r.Image.Name, failedOn)
 	}
 	if w.Entry == 0 {

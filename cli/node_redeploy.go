@@ -76,6 +76,8 @@ func nodeRedeploy(a *app) *cobra.Command {
 	f.BoolVar(&o.Settings, "settings", false, "also restart running nodes whose settings need a restart, or are unknown")
 	f.BoolVar(&o.Force, "force", false, "also restart nodes that are current, are off, have never booted, or boot from their disk")
 	f.BoolVar(&o.Overrule, "overrule", false, "forget the failures of the nodes and of their canaries first; needs the role admin")
+	f.StringVar(&o.Version, "version", "", "draft of a staged osimage to try in place of the newest one; the first digits are enough")
+	c.MarkFlagsMutuallyExclusive("version", "promoted")
 	return c
 }
 
@@ -128,6 +130,8 @@ func (o *redeploying) complete(a *app, s *session) error {
 		return usagef("argument --timeout: %v is not a valid timeout: give one such as 90s, or 0 to wait for ever", o.Timeout)
 	case o.port < 1 || o.port > 65535:
 		return usagef("argument --port: %d is not a port: write a number from 1 to 65535", o.port)
+	case s.given("version") && o.Version == "":
+		return usagef("argument --version: the version is empty")
 	case s.given("check") && strings.TrimSpace(o.Check) == "":
 		return usagef("argument --check: the command is empty")
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/internal/text/finding"
 )
@@ -40,6 +41,7 @@ func (n *node) erasedBy(r finding.Advice) string {
 // adapt returns the command that has the effect of a remedy on the node.
 func (n *node) adapt(r finding.Advice, nodes string) finding.Advice {
 	r.Command = strings.TrimSpace(r.Command) // without options
+	r.Command += n.site.spareDrafts(r, n.Name)
 	switch {
 	case r.Has(startsService) && n.LocalBoot: // localboot has priority over service
 		r.Command += " localboot=no"
@@ -49,6 +51,14 @@ func (n *node) adapt(r finding.Advice, nodes string) finding.Advice {
 		return try(reinstall+nodes, r.Effect, reinstalls)
 	}
 	return r
+}
+
+// spareDrafts returns the option that keeps a redeployment from trying a draft that has nothing to do with the finding, or "".
+func (s *site) spareDrafts(r finding.Advice, nodes ...string) string {
+	if !strings.HasPrefix(r.Command, "luna node redeploy ") || strings.Contains(r.Command, "--promoted") {
+		return ""
+	}
+	return canary.SpareDrafts(s.Inventory, nodes)
 }
 
 // advise returns the commands that work for the node, which stands for the nodes of a hostlist. A command that can erase a disk

@@ -68,9 +68,13 @@ func Notes(f Facts) (notes []api.Finding) {
 		}
 		inventory.SortNames(nodes)
 		m := because().with("nodes", inventory.CompressHostlist(nodes))
+		advice := m.values.Remedies(note.remedies)
+		for i, r := range advice {
+			advice[i].Command += site.spareDrafts(r, nodes...)
+		}
 		notes = append(notes, api.Finding{
 			Rule: note.rule, Note: true, Nodes: nodes, Others: []string{}, State: api.NodeUp, Problem: note.problem, Cause: note.cause,
-			Evidence: changedSince(f, nodes[0]), Remedies: published(site.withErasures(m.values.Remedies(note.remedies), nodes)),
+			Evidence: changedSince(f, nodes[0]), Remedies: published(site.withErasures(advice, nodes)),
 		})
 	}
 	notes = slices.Concat(notes, site.oldAddressNotes(), site.failedChangeNotes(), cardNotes(f), netbootNotes(f), site.erasureNotes())

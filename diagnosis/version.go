@@ -5,6 +5,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/reach"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
@@ -64,7 +65,7 @@ func (n *node) withoutOtherVersions(effects []reach.Edit, o onset) []reach.Edit 
 	}
 	var booted uint64 // log entry of the pack
 	for _, e := range effects {
-		if isPack(e) && len(o.bad.Stages) > 0 && (e.Item == o.bad.Version || o.bad.Version == "" && !n.image.IsWithdrawn(e.Item)) {
+		if isPack(e) && len(o.bad.Stages) > 0 && (e.Item == o.bad.Version || o.bad.Version == "" && n.mayGet(e.Item)) {
 			booted = e.Entry.ID
 		}
 	}
@@ -78,6 +79,14 @@ func (n *node) withoutOtherVersions(effects []reach.Edit, o onset) []reach.Edit 
 		// Of the packs before all known boots, only the last one counts. The first version of an osimage is no change.
 		return n.isBeforeBoots(e.Entry.At) && (e.Entry.ID < booted || !n.hasVersionBefore(e.Item))
 	})
+}
+
+// mayGet reports whether a boot of the node can have got a version, which is neither rolled back nor a draft for other nodes.
+func (n *node) mayGet(id string) bool {
+	inv := n.site.Inventory
+	v, exists := inv.Version(id)
+	isDraft := n.image.Staged && (!exists || inv.IsDraft(v, n.Group))
+	return !n.image.IsWithdrawn(id) && (!isDraft || inv.Attempt(n.ID).System.Version == id)
 }
 
 func (n *node) hasVersionBefore(id string) bool {
@@ -128,11 +137,17 @@ func rollback(n *node, o onset) remedies {
 		}
 		return remedies{try("lpower {nodes} reset", effect, restarts, needsBMC)}
 	}
+	if v, exists := inv.Version(o.bad.Version); exists && inv.IsDraft(v, n.Group) { // a rollback could take a version from other nodes
+		return remedies{try("luna node redeploy {nodes} --promoted", "leave the draft, and install the promoted version", restarts)}
+	}
 	if p := inv.Proof(o.bad.Version); p.HasFailed(n.Group) && !p.HasFailed(0) {
 		return nil // the version works in other groups, so the warning about it advises a pin
 	}
+	if command := canary.Rollback(inv, n.group, n.Node); n.image.Staged && command != "" {
+		return remedies{try(command, "let the nodes boot the version that was promoted for them before", ofImage)}
+	}
 	r, err := inventory.RollbackOf(inv, n.image.Name, "")
-	if err != nil {
+	if err != nil || n.image.Staged {
 		return nil
 	}
 	command := "luna osimage rollback " + n.image.Name

@@ -21,7 +21,7 @@ func TestVersionsAndOptions(t *testing.T) {
 		want     string
 	}{
 		"a pack":             {packs: []string{second}, want: "luna osimage rollback compute"},
-		"two packs":          {packs: []string{second, third}, want: "luna osimage rollback compute --to " + good},
+		"two packs":          {packs: []string{second, third}, want: "luna osimage rollback compute"}, // passes over the version that has not run
 		"after the rollback": {packs: []string{second}, wanted: good, want: "lpower node001 reset"},
 		"a pin":              {packs: []string{second}, document: `{"nodes": {"node001": {"version": "` + second + `"}}}`, want: "luna undo 5"},
 		"options of a node":  {document: `{"nodes": {"node001": {"kernopts": "mem=96M"}}}`, want: "luna undo 4"},
@@ -52,6 +52,8 @@ func TestVersionsAndOptions(t *testing.T) {
 			})
 			if len(reverts) != min(1, len(tc.want)) || tc.want != "" && reverts[0].Command != tc.want {
 				t.Errorf("commands %v, want %q", reverts, tc.want)
+			} else if strings.Contains(tc.want, "rollback") && !strings.Contains(reverts[0].Effect, good) {
+				t.Errorf("the rollback does not return to %s: %v", good, reverts)
 			}
 		})
 	}

@@ -31,7 +31,14 @@ func promoteVersion(tx *inventory.Tx, c inventory.PromoteVersion) error {
 		return refuse("version %s cannot be booted yet: %d of %d heads have fetched it", v.ID, len(v.Holders), tx.Replicas())
 	}
 	tx.Put(&o)
-	tx.Promote(o.ID, c.Promotion)
+	getsOther := func(group inventory.ID) bool {
+		target, _ := tx.TargetVersion(&inventory.Group{ID: group, OSImage: o.ID}, nil)
+		return target != v && !slices.Contains(c.Except, group)
+	}
+	if slices.ContainsFunc(append(tx.OtherGroups(o.ID), 0), getsOther) {
+		noteVersionsThatRan(tx) // for a rollback of this promotion
+		tx.Promote(o.ID, c.Promotion)
+	}
 	return nil
 }
 
@@ -51,15 +58,22 @@ func promoteFirstBuild(tx *inventory.Tx, o *inventory.OSImage) {
 	}
 }
 
-// followStaging promotes the versions that nodes get at the moment when their osimage becomes staged, by any command.
-func followStaging(tx *inventory.Tx) {
+// followStaging promotes the versions that nodes get at the moment when their osimage becomes staged. An undo brings the earlier
+// promotions back instead, unless their versions are gone.
+func followStaging(tx *inventory.Tx, c inventory.Command) {
 	var staged []inventory.OSImage
 	for was, is := range inventory.Changed[inventory.OSImage](tx) {
 		if was != nil && is != nil && is.Staged && !was.Staged {
 			staged = append(staged, *is)
 		}
 	}
+	_, isUndo := c.(inventory.UndoChange)
 	for _, o := range staged {
+		if _, hasVersion := tx.BootVersion(o.ID); isUndo && hasVersion {
+			continue
+		}
+		noteVersionsThatRan(tx)
+		o.Promotions = nil // of an earlier time
 		unstaged := o
 		unstaged.Staged = false
 		tx.Put(&unstaged)

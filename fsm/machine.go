@@ -117,7 +117,7 @@ func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Res
 	followMachines(tx, e.At)
 	tx.Retire(index)
 	tx.FollowImages()
-	followStaging(tx)
+	followStaging(tx, e.Command)
 	followUploads(tx)
 	var result inventory.Result
 	if value != nil {

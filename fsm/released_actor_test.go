@@ -194,7 +194,7 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 		"moved-adopt":  inventory.AdoptCluster{Head: moved},
 		"remove-head":  inventory.RemoveHead{Name: "h2"},
 		"promote":      inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: version}},
-		"promote-back": inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: version, Except: []inventory.ID{1}}, Withdrawn: new("")},
+		"promote-back": inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: version, Except: []inventory.ID{1}}, Withdrawn: new("00000000000000ff")},
 		"drop":         inventory.DeleteVersion{Version: version},
 	}[word]
 }

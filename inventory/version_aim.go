@@ -6,8 +6,9 @@ import "slices"
 
 // Aim selects the versions that a rollout brings to nodes without a pin. The zero Aim selects the versions of an ordinary boot.
 type Aim struct {
-	Drafts bool          `json:"drafts,omitempty" doc:"try the newest version of a staged osimage, although it is not promoted"`
-	Kept   []KeptVersion `json:"kept,omitempty" doc:"versions with which the rollout has begun"`
+	Drafts  bool          `json:"drafts,omitempty" doc:"try the newest version of a staged osimage, although it is not promoted"`
+	Version string        `json:"version,omitempty" maxLength:"64" doc:"draft to try in place of the newest one: its ID, or the beginning"`
+	Kept    []KeptVersion `json:"kept,omitempty" doc:"versions with which the rollout has begun"`
 }
 
 // KeptVersion is the version with which a rollout has begun in a group. A later build does not replace it.
@@ -37,10 +38,27 @@ func (inv *Inventory) Aim() Aim {
 func (inv *Inventory) KeptVersion(g *Group) (_ *ImageVersion, recalled string) {
 	all := inv.Aim().Kept
 	at := slices.IndexFunc(all, func(k KeptVersion) bool { return k.Group == g.ID })
-	if at < 0 {
+	switch {
+	case at >= 0:
+		return inv.stillWanted(all[at], g)
+	case inv.Aim().Version == "":
 		return nil, ""
 	}
-	kept := all[at]
+	id, err := inv.ExpandVersion(inv.Aim().Version)
+	if err != nil {
+		return nil, err.Error()
+	}
+	v, exists := inv.Version(id)
+	if !exists || v.Image != g.OSImage {
+		return nil, "the osimage of group '" + g.Name + "' has no version '" + shorten(id) + "'"
+	}
+	if present, _ := inv.Aiming(Aim{}).TargetVersion(g, nil); present != v && !inv.AwaitsCanary(v, g) {
+		return nil, "version " + id + " is not a draft for group '" + g.Name + "': to go back, roll back or pin the version"
+	}
+	return inv.stillWanted(KeptVersion{GroupVersion{g.ID, id}, true}, g)
+}
+
+func (inv *Inventory) stillWanted(kept KeptVersion, g *Group) (_ *ImageVersion, recalled string) {
 	v, exists := inv.Version(kept.Version)
 	o, hasImage := inv.OSImageByID(g.OSImage)
 	switch {

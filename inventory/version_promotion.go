@@ -113,20 +113,16 @@ func (tx *Tx) Promote(image ID, p Promotion) {
 	tx.Put(&o)
 }
 
-// describePromotions returns the promotions of an osimage for the log, the latest last.
-func describePromotions(inv *Inventory, o *OSImage) (texts []string) {
+// describePromotions returns the version that was promoted last for each group of an osimage, for the log.
+func describePromotions(inv *Inventory, o *OSImage) map[string]string {
+	versions := map[string]string{}
 	for _, p := range o.promotions() {
-		var names []string
-		for _, id := range p.Except {
-			if g, exists := inv.GroupByID(id); exists {
-				names = append(names, g.Name)
+		versions["new groups"] = p.Version
+		for g := range inv.Groups() {
+			if g.OSImage == o.ID && !slices.Contains(p.Except, g.ID) {
+				versions[g.Name] = p.Version
 			}
 		}
-		text := p.Version
-		if names != nil {
-			text += " except for group " + CompressHostlist(names)
-		}
-		texts = append(texts, text)
 	}
-	return texts
+	return versions
 }

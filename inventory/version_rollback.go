@@ -50,15 +50,16 @@ func RollbackOf(inv *Inventory, osimage, to string) (Rollback, error) {
 }
 
 // missingPromotion returns the promotion that a rollback needs, or nil. A group that loses its version returns to its own earlier one,
-// unless it has none, or the administrator has named a version.
+// unless it has none, or the administrator has named a version that was never promoted.
 func (r Rollback) missingPromotion(inv *Inventory, isNamed bool) *Promotion {
 	after := *r.Image
 	after.Withdrawn = r.withdrawn()
+	isChosen := isNamed && !slices.Contains(inv.PromotedVersions(r.Image, 0), r.To)
 	var needy []ID
 	for _, group := range append(inv.OtherGroups(after.ID), 0) {
 		was, _ := inv.promoted(r.Image, group, anyVersion)
 		is, hasVersion := inv.promoted(&after, group, anyVersion)
-		if !hasVersion || (isNamed && is != was && is != r.To) {
+		if !hasVersion || (isChosen && is != was) {
 			needy = append(needy, group)
 		}
 	}

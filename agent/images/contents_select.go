@@ -47,6 +47,9 @@ func baseOf(inv *inventory.Inventory, o *inventory.OSImage, to *inventory.ImageV
 	}
 	versions := inv.SortedVersions(o.ID)
 	earlier := versions[slices.Index(versions, to)+1:]
+	if len(earlier) == 0 && versions[0] != to { // after a rollback to the first version
+		return versions[0], nil
+	}
 	if len(earlier) == 0 {
 		return nil, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "osimage '%[1]s' has no version before %.8[2]s to compare it with: see `luna osimage versions %[1]s`", o.Name, to.ID)
 	}

@@ -100,7 +100,7 @@ func (r *rollout) overcome(ctx context.Context, obstacles []canary.TurnObstacle)
 		}
 	}
 	if busy == nil && len(obstacles) > 0 {
-		return explain(obstacles[0]), nil
+		return r.explain(obstacles[0]), nil
 	}
 	return "", r.await(ctx, busy)
 }
@@ -191,7 +191,7 @@ func (r *rollout) plan(ctx context.Context, open []*node) (stopped string, _ err
 	case answer.Obstacles[0].Wait:
 		return "the command would wait for another command, which redeploys " + answer.Obstacles[0].Node, nil
 	}
-	return explain(answer.Obstacles[0]), nil
+	return r.explain(answer.Obstacles[0]), nil
 }
 
 func (r *rollout) describePlan(n *node) {

@@ -21,13 +21,14 @@ func (r *rollout) advise(ctx context.Context) []string {
 			if n := r.byName[d.State.Name]; n != nil && d.Standing != nil {
 				n.afterwards = *d.Standing
 				n.rollback = d.Rollback
+				n.isInstalled = d.Installed
 			}
 		}
 	}
 	var blamed []*node
 	for _, n := range r.nodes {
 		if n.State == Failed && n.afterwards.Draft {
-			n.Notes = append(n.Notes, "the version is a draft, so other nodes do not boot it. With --promoted, the command brings this node back to the promoted version")
+			n.Notes = append(n.Notes, n.wayOutOfDraft())
 		}
 		isHeldBack := n.State == Pending && n.api.Standing != nil && n.api.Standing.Withheld != ""
 		if isHeldBack || (n.State == Failed && r.blamesVersion(n)) {
@@ -37,6 +38,14 @@ func (r *rollout) advise(ctx context.Context) []string {
 		}
 	}
 	return r.rollback(blamed)
+}
+
+func (n *node) wayOutOfDraft() string {
+	command := "`luna node redeploy " + n.Node + " --promoted`"
+	if n.isInstalled {
+		command = "`luna node reinstall " + n.Node + "` and then " + command
+	}
+	return "the version is a draft, so other nodes do not boot it. To return to the promoted version, run " + command
 }
 
 // blamesVersion reports whether the wanted version is the probable cause of a failure.
@@ -105,8 +114,11 @@ func (r *rollout) rollback(blamed []*node) (commands []string) {
 	if r.Kexec {
 		again += " --kexec"
 	}
-	if r.Promoted && r.aim.Kept != nil {
+	if slices.ContainsFunc(touched, func(n *node) bool { return n.api.Standing.Staged }) { // the newest version may be a draft for their group
 		again += " --promoted"
+	}
+	if stateful := only(touched, func(n *node) bool { return n.isInstalled }); stateful != nil {
+		commands = append(commands, "luna node reinstall "+hostlist(stateful))
 	}
 	return append(commands, again)
 }
@@ -122,7 +134,7 @@ func (n *node) rollbackCommand() string {
 func isImageRollback(command string) bool { return strings.HasPrefix(command, released.ImageRollback) }
 
 // explain returns why a canary stops the rollout, and the ways out.
-func explain(o canary.TurnObstacle) string {
+func (r *rollout) explain(o canary.TurnObstacle) string {
 	var text string
 	switch {
 	case o.Failure != "":
@@ -134,11 +146,11 @@ func explain(o canary.TurnObstacle) string {
 	}
 	switch {
 	case o.Retry && o.Test == canary.TestScheduler:
-		text += "Correct the cause and run `luna node redeploy " + o.Node + "`, or revert the change. Then reboot the node through Slurm. "
+		text += "Correct the cause and run `luna node redeploy " + o.Node + r.sameAim + "`, or revert the change. Then reboot the node through Slurm. "
 	case o.Retry && o.ByCheck:
-		text += "Run `luna node redeploy " + o.Node + " --force` with the same --check, or revert the change. "
+		text += "Run `luna node redeploy " + o.Node + r.sameAim + " --force` with the same --check, or revert the change. "
 	case o.Retry:
-		text += "Run `luna node redeploy " + o.Node + " --force` to try again, or revert the change. "
+		text += "Run `luna node redeploy " + o.Node + r.sameAim + " --force` to try again, or revert the change. "
 	}
 	return text + "With --overrule, another node becomes the canary"
 }

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -18,23 +19,44 @@ type Promotion struct {
 }
 
 // takeAim lets the heads select the versions for the rollout, and returns the nodes with these versions. Older heads would refuse that.
-func (r *rollout) takeAim(ctx context.Context, all []api.Deployment) ([]api.Deployment, error) {
+func (r *rollout) takeAim(ctx context.Context, all []api.Deployment) (_ []api.Deployment, err error) {
 	if s := all[0].Standing; s == nil || s.Format < inventory.FormatStaging {
-		return all, nil
-	}
-	r.aim.Drafts = !r.Promoted
-	drafts := groupsBy(all, func(s *api.Standing) string { return s.Unpromoted })
-	for _, version := range slices.Sorted(maps.Keys(drafts)) {
-		if r.Promoted {
-			r.progress("staying on the promoted version: version " + version + " is a draft for group " + drafts[version])
-		} else {
-			r.progress("trying version " + version + ", which is a draft: a healthy canary promotes it for group " + drafts[version])
+		if r.Version != "" {
+			err = inventory.Errorf(inventory.KindRefused, "node", "", "--version needs a staged osimage, and so a newer release of Luna on all heads")
 		}
+		return all, err
 	}
-	if len(drafts) == 0 || r.Promoted {
+	r.aim = inventory.Aim{Drafts: !r.Promoted, Version: r.Version}
+	unpromoted := groupsBy(all, func(s *api.Standing) string { return s.Unpromoted })
+	switch {
+	case r.Version != "":
+		r.sameAim = " --version " + r.Version
+	case len(unpromoted) == 0:
+		return all, nil
+	case r.Promoted:
+		r.sameAim = " --promoted"
+		r.announce("staying on the promoted version: version %s is a draft for group %s", unpromoted)
 		return all, nil
 	}
-	return r.read(ctx, hostlist(r.nodes))
+	if all, err = r.read(ctx, hostlist(r.nodes)); err == nil {
+		r.announce("trying version %s, which is a draft: a healthy canary promotes it for group %s", groupsBy(all, draftOf))
+	}
+	return all, err
+}
+
+// draftOf returns the draft at which the rollout aims for a node, or "".
+func draftOf(s *api.Standing) string {
+	if s.Kept.Draft && s.Recalled == "" {
+		return s.Kept.Version
+	}
+	return ""
+}
+
+// announce prints a line for each version with its groups.
+func (r *rollout) announce(format string, groups map[string]string) {
+	for _, version := range slices.Sorted(maps.Keys(groups)) {
+		r.progress(fmt.Sprintf(format, version, groups[version]))
+	}
 }
 
 // groupsBy returns the host lists of the groups that have the same version in a field of their nodes.
@@ -58,6 +80,7 @@ func (r *rollout) keep(all []api.Deployment) (stopped string) {
 	for _, d := range all {
 		s := d.Standing
 		if s.Recalled != "" {
+			r.giveUp(s.Group)
 			return s.Recalled
 		}
 		if s.Kept.Version == "" {
@@ -87,14 +110,15 @@ func (r *rollout) conclude(ctx context.Context) (stopped string) {
 		return "" // the nodes have their results, and one of them may have been deleted since
 	}
 	stopped = r.keep(all)
-	drafts := groupsBy(all, func(s *api.Standing) string {
-		if s.Kept.Draft {
-			return s.Kept.Version
-		}
-		return ""
-	})
-	for _, version := range slices.Sorted(maps.Keys(drafts)) {
-		r.progress("version " + version + " is not promoted for group " + drafts[version])
-	}
+	r.announce("version %s is not promoted for group %s", groupsBy(all, draftOf))
 	return stopped
+}
+
+// giveUp corrects the results after the heads have taken the version of a group away.
+func (r *rollout) giveUp(group string) {
+	r.promotions = slices.DeleteFunc(r.promotions, func(p Promotion) bool { return p.Group == group })
+	for _, n := range only(r.in(Pending), func(n *node) bool { return n.installed != "" }) {
+		n.State = Redeployed // it was still in its firmware
+		n.To = n.installed
+	}
 }

@@ -120,6 +120,10 @@ func (b *batch) handle(e event) {
 	delete(b.open, n)
 	n.Result = e.ended.Result
 	n.mustRestart = e.ended.mustRestart
+	n.installed = ""
+	if e.ended.record.Outcome == canary.OutcomeHealthy && e.ended.record.Restarted {
+		n.installed = e.ended.node.State.Version
+	}
 	if e.ended.lack != nil {
 		n.failure = e.ended.lack.kind
 	}

@@ -40,6 +40,7 @@ type Options struct {
 	Check       string // command that must succeed on a current node, and on a node before the node has returned
 	Overrule    bool   // forget the failures of the nodes and of their wanted systems first
 	Promoted    bool   // stay on the promoted versions of staged osimages, and try no draft
+	Version     string // the draft to try in place of the newest one
 	DryRun      bool
 	// Guard can forbid a restart. The rollout calls Guard directly before each restart, for several nodes at the same time. With a
 	// Guard, a node gets no second boot after the end of its installation.
@@ -92,6 +93,7 @@ type rollout struct {
 	waitsFor  string  // nodes of other rollouts, as last announced
 
 	aim        inventory.Aim
+	sameAim    string   // the option with which a command in the advice gets the same versions, or ""
 	samples    []string // a node of each group in the aim
 	promotions []Promotion
 }
@@ -104,13 +106,15 @@ type node struct {
 	action action
 	turn   canary.Turn
 
-	mustRestart bool // although the node is current or booting
-	isRetried   bool // the node is a canary that has had its second turn
+	installed   string // the version with which the node has returned healthy from its last restart, or ""
+	mustRestart bool   // although the node is current or booting
+	isRetried   bool   // the node is a canary that has had its second turn
 
 	// After a failure:
-	failure    failureKind
-	afterwards canary.Standing
-	rollback   string
+	failure     failureKind
+	afterwards  canary.Standing
+	rollback    string
+	isInstalled bool // on its disk, so that a restart installs nothing
 }
 
 // Run redeploys the selected nodes, and calls progress with lines for people, one call at a time. After an error, the report has the

@@ -225,6 +225,40 @@ var stagingStories = map[string]func(w *world){
 		w.pack("")
 		w.expectCanaries("*", with(""), "n1", "n4")
 	},
+	"a group tries the version of another group, although a newer draft exists": func(w *world) {
+		w.stage()
+		w.pack("")
+		w.expectCanaries("n[1-3]", with(""), "n1")
+		w.pack("kernel")
+		o := with("")
+		o.Version = w.versions[0]
+		w.expect("n1", o, "", "pending; version 0*1 is not a draft for group 'cpu'.*")
+		o.Version = w.versions[1]
+		w.expectCanaries("*", o, "n4")
+		w.expectBoots(2, 2, 2, 2)
+	},
+	"the advised rollback changes no other group": func(w *world) {
+		w.stage()
+		w.pack("")
+		w.expectCanaries("n4", with(""), "n4")
+		w.pack("sshd")
+		w.promote(w.versions[2])
+		w.expect("n[1-3]", with(""), "n1 reset", n1Fails)
+		w.expectWarning("rollback compute --to 0*2")
+		w.locked(func() {
+			r, _ := inventory.RollbackOf(w.machine.View(), "compute", w.versions[1])
+			w.do(r.Change())
+		})
+		w.expectBoots(1, 1, 1, 2)
+	},
+	"a node that a rollback meets in its firmware counts as restarted": func(w *world) {
+		w.stage()
+		w.pack("")
+		w.during(24*time.Second, w.rollBack, func() {
+			w.expect("n[1-3]", oneByOne(""), "n1 reset, n2 reset", "redeployed redeployed pending; version 0*2 has been rolled back")
+		})
+		w.expectVersions(2, 1, 1, 1)
+	},
 	"all canaries must return": func(w *world) {
 		w.stage()
 		w.pack("")
@@ -251,7 +285,7 @@ var stagingStories = map[string]func(w *world){
 		w.stage()
 		w.pack("sshd")
 		w.expect("n[1-3]", with(""), "n1 reset", n1Fails)
-		w.expectWarning("version 0*2 .* has failed on n1, so other nodes boot version 0*1. .*rollback compute --to 0*1")
+		w.expectWarning("version 0*2 .* has failed on n1, so other nodes boot the last good version of their group. .*rollback compute --to 0*1")
 		w.expectBoots(2, 1, 1, 1)
 		w.expect("*", with("promoted"), "n1 reset", "redeployed current current current")
 		w.expectBoots(1, 1, 1, 1)

@@ -107,7 +107,7 @@ func (t *ValueSources) OfNode(n api.Node) Origins {
 	}
 	pin := cmp.Or(n.Version, g.Version)
 	o.addOrDefault("version", pin, pin != nil, origin)
-	if wanted := cmp.Or(pin, t.OSImages[n.OSImage].Torrent); Deref(wanted) != n.OSImageVersion {
+	if wanted := cmp.Or(pin, t.bootVersionOf(g)); Deref(wanted) != n.OSImageVersion {
 		origin = "node" // the node has booted a different version
 	}
 	if n.Restored {
@@ -129,12 +129,24 @@ func (t *ValueSources) OfGroup(g api.Group) Origins {
 	for _, name := range slices.Sorted(maps.Keys(g.Interfaces)) {
 		o.addInterface(name, g.Interfaces[name], "group")
 	}
-	wanted := cmp.Or(g.Version, t.OSImages[g.OSImage].Torrent)
+	wanted := cmp.Or(g.Version, t.bootVersionOf(g))
 	o.addOrDefault("version", g.Version, g.Version != nil, "group")
 	o.addOrDefault("osimage_version", wanted, wanted != nil, pinOrigin(g, "group"))
 	t.addShared(&o, g, "group", "")
 	t.addVars(&o, g, "group", nil)
 	return o
+}
+
+// bootVersionOf returns the version that the osimage gives to a group, or nil.
+func (t *ValueSources) bootVersionOf(g api.Group) *string {
+	image := t.OSImages[g.OSImage]
+	for _, v := range image.Versions {
+		groups, _ := inventory.ExpandHostlist(v.PromotedGroups) // none unless the osimage is staged
+		if slices.Contains(groups, g.Name) && v.Result != api.VersionFailed {
+			return &v.ID
+		}
+	}
+	return image.Torrent
 }
 
 // addVars adds a row for each variable, with the value of the node, the group or the cluster.

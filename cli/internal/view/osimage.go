@@ -47,6 +47,9 @@ func versionState(v api.Version) string {
 	if v.Draft {
 		return "draft"
 	}
+	if v.PromotedGroups != "" { // the field state describes only a new group
+		return api.VersionBoots
+	}
 	return v.State
 }
 

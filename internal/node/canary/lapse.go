@@ -39,7 +39,7 @@ func (w *Lapses) Check(ctx context.Context, inv *inventory.Inventory, now time.T
 	l := NewView(inv, now).ledger
 	for n := range inv.Nodes() {
 		a := inv.Attempt(n.ID)
-		if !a.Open || IsBusy(a, now) {
+		if !a.Open {
 			continue
 		}
 		if a.Holds && !wasSeen(a, now, longPatience) {
@@ -57,7 +57,7 @@ func (w *Lapses) Check(ctx context.Context, inv *inventory.Inventory, now time.T
 			continue
 		}
 		w.troubled[turn] += RenewInterval
-		if w.troubled[turn] > TroubleTime {
+		if w.troubled[turn] > TroubleTime && !IsBusy(a, now) {
 			l.failLapsed(a, f, trouble)
 		}
 	}

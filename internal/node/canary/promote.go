@@ -41,7 +41,9 @@ func (v *View) describeAim(s *Standing, n *inventory.Node, f Facts) {
 	if _, isPinned := inventory.PinOf(g, n); isPinned {
 		return
 	}
+	image, _ := v.inv.OSImageByID(g.OSImage)
 	s.Group = g.Name
+	s.Staged = image != nil && image.Staged
 	s.Draft = f.Draft
 	_, s.Recalled = v.inv.KeptVersion(g)
 	aim := v.inv.Aim()
@@ -57,10 +59,30 @@ func (v *View) describeAim(s *Standing, n *inventory.Node, f Facts) {
 	if !exists || runs.Image != target.Image || runs.Compare(target) <= 0 {
 		return
 	}
-	image, _ := v.inv.OSImageByID(g.OSImage)
 	isUnwanted := image.IsWithdrawn(runs.ID) || v.inv.Proof(runs.ID).HasFailed(g.ID) || (v.inv.IsDraft(runs, g.ID) && !aim.Drafts)
 	isUnderWay := nodestate.MayRun(f.State) || f.State.State == nodestate.Booting
 	if runs.Ready && !isUnwanted && isUnderWay && v.inv.Attempt(n.ID).Failure.Reason == "" {
 		s.Newer = runs.ID
 	}
+}
+
+// SpareDrafts returns the option for the advice to redeploy some nodes, if the command would otherwise try a draft that they have not
+// been trying. The result is " --promoted" or "".
+func SpareDrafts(inv *inventory.Inventory, nodes []string) string {
+	for _, name := range nodes {
+		n, exists := inv.Node(name)
+		if !exists {
+			continue
+		}
+		g, _ := inv.GroupByID(n.Group) // each node has a group
+		_, isPinned := inventory.PinOf(g, n)
+		newest, hasVersion := inv.NewestVersion(g.OSImage)
+		last := inv.Attempt(n.ID)
+		tried, _ := inv.Version(last.System.Version)
+		triesDraft := last.IsUnsettled() && tried != nil && inv.AwaitsCanary(tried, g) // a later draft may be its correction
+		if hasVersion && !isPinned && !triesDraft && inv.IsDraft(newest, g.ID) {
+			return " --promoted"
+		}
+	}
+	return ""
 }

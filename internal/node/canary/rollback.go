@@ -24,8 +24,8 @@ func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) s
 		return canBoot && id != target.ID && !p.HasFailed(g.ID) && (v.HasRun || !IsDoubtful(p))
 	}
 	pin, isPinned := inventory.PinOf(g, n)
-	if inv.IsDraft(target, g.ID) && !isPinned {
-		return discardDraft(inv, image, target)
+	if image.Staged && !isPinned {
+		return stagedRollback(inv, g, target)
 	}
 	candidates := earlierVersions(inv, target, n)
 	found := slices.IndexFunc(candidates, isUsable)
@@ -42,17 +42,29 @@ func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) s
 	return released.ImageRollback + image.Name + " --to " + candidates[found]
 }
 
-// discardDraft returns the rollback that takes a draft away without a change for any group, or "" if other groups boot the version.
-func discardDraft(inv *inventory.Inventory, image *inventory.OSImage, draft *inventory.ImageVersion) string {
+// stagedRollback is Rollback for a group of a staged osimage. Its groups can be on different versions, and the command must take no
+// other version from them than the target.
+func stagedRollback(inv *inventory.Inventory, g *inventory.Group, target *inventory.ImageVersion) string {
+	image, _ := inv.OSImageByID(g.OSImage)
+	isUsable := func(v *inventory.ImageVersion) bool { return v.Ready && !image.IsWithdrawn(v.ID) && v.ID != target.ID }
 	promoted := inv.PromotedVersions(image, 0)
-	for _, v := range inv.SortedVersions(image.ID) {
-		if !v.Ready || image.IsWithdrawn(v.ID) || !slices.Contains(promoted, v) {
-			continue
+	p := inv.Proof(target.ID)
+	worksElsewhere := slices.Contains(promoted, target) && p.HasFailed(g.ID) && !p.HasFailed(0)
+	versions := inv.SortedVersions(image.ID)
+	last := slices.IndexFunc(versions, func(v *inventory.ImageVersion) bool { return isUsable(v) && slices.Contains(promoted, v) })
+	if last >= 0 && versions[last].Compare(target) < 0 && !worksElsewhere {
+		return released.ImageRollback + image.Name + " --to " + versions[last].ID
+	}
+	if inv.IsDraft(target, g.ID) { // the group does not get it anyway
+		return ""
+	}
+	for _, v := range inv.PromotedVersions(image, g.ID) {
+		if isUsable(v) && v.Compare(target) < 0 {
+			return fmt.Sprintf("luna group set %s version=%s", g.Name, v.ID)
 		}
-		if v.Compare(draft) < 0 {
-			return released.ImageRollback + image.Name + " --to " + v.ID
-		}
-		break
+	}
+	if _, err := inventory.RollbackOf(inv, image.Name, ""); err == nil && last < 0 { // the staging has begun with this version
+		return released.ImageRollback + image.Name
 	}
 	return ""
 }

@@ -34,6 +34,7 @@ type Standing struct {
 	Others   int    `json:"others,omitempty" doc:"number of other nodes that have come up with the version of the failure"`
 
 	Group      string                `json:"group,omitempty" doc:"group of the node; this and the following fields need format 11, and are missing for a pinned node"`
+	Staged     bool                  `json:"staged,omitempty" doc:"the osimage is staged"`
 	Kept       inventory.KeptVersion `json:"kept,omitzero" doc:"target version of the group, for the aim of further requests"`
 	Draft      bool                  `json:"draft,omitempty" doc:"the version for the turn needs a canary that promotes it for the group"`
 	Unpromoted string                `json:"unpromoted,omitempty" doc:"newest version, if it is a draft that the aim leaves out"`

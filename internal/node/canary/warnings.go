@@ -117,6 +117,8 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warn
 		w.Text += "and no version is promoted"
 	case wanted.ID == p.Version:
 		w.Text += "but no other version is known to be good, so every node that boots gets it"
+	case p.HasFailed(0) && image.Staged: // each group has its own
+		w.Text += "so other nodes boot the last good version of their group"
 	case p.HasFailed(0):
 		w.Text += "so other nodes boot version " + wanted.ID
 	default:
@@ -188,7 +190,8 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.War
 	if changed != "" {
 		text := fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots", cause, changed)
 		w := finding.New("untried-settings", text, finding.Subjects{"group": g.Name, "nodes": changed})
-		return finding.EndingWith(w, "luna node redeploy "+changed+option, finding.Restarts)
+		nodes, _ := inventory.ExpandHostlist(changed) // valid, because the heads have made it
+		return finding.EndingWith(w, "luna node redeploy "+changed+option+SpareDrafts(v.inv, nodes), finding.Restarts)
 	}
 	return none
 }

@@ -10,13 +10,32 @@ import (
 
 // Audience says which groups get a version, and why the other groups of its osimage do not.
 func Audience(inv *inventory.Inventory, v *inventory.ImageVersion) string {
+	return byGroup(inv, v.Image, func(g *inventory.Group) string { return outlook(inv, g, v) })
+}
+
+// Moves says which version each group of an osimage boots after a change.
+func Moves(before, after *inventory.Inventory, image inventory.ID) string {
+	return byGroup(after, image, func(g *inventory.Group) string {
+		is, err := after.WantedVersion(g, nil)
+		if err != nil {
+			return "have no version to boot"
+		}
+		if was, err := before.WantedVersion(g, nil); err == nil && was.ID != is.ID {
+			return "change from version " + was.ID + " to " + is.ID
+		}
+		return "keep version " + is.ID
+	})
+}
+
+// byGroup joins the descriptions of the groups of an osimage. Groups with the same description share it.
+func byGroup(inv *inventory.Inventory, image inventory.ID, describe func(*inventory.Group) string) string {
 	var order []string
 	groups := map[string][]string{}
 	for g := range inv.Groups() {
-		if g.OSImage != v.Image {
+		if g.OSImage != image {
 			continue
 		}
-		text := outlook(inv, g, v)
+		text := describe(g)
 		if groups[text] == nil {
 			order = append(order, text)
 		}
@@ -44,7 +63,7 @@ func outlook(inv *inventory.Inventory, g *inventory.Group, v *inventory.ImageVer
 	case err != nil:
 		return "have no version to boot"
 	case inv.AwaitsCanary(v, g):
-		return "keep version " + wanted.ID + " until this draft is promoted"
+		return "keep version " + wanted.ID + " until this one is promoted for them"
 	}
 	return "get version " + wanted.ID
 }

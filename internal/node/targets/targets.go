@@ -24,7 +24,7 @@ func Warnings(c inventory.Command, before, after *inventory.Inventory) []string 
 	for _, n := range changedNodes(before, after) {
 		ch.compareNode(n)
 	}
-	warnings := endedRollbacks(before, after)
+	warnings := append(endedRollbacks(before, after), untriedStarts(before, after)...)
 	for _, text := range slices.Sorted(maps.Keys(ch.subjects)) {
 		warnings = append(warnings, ch.subjects[text].String()+" "+text)
 	}
@@ -145,6 +145,23 @@ func endedRollbacks(before, after *inventory.Inventory) (warnings []string) {
 			if was.IsWithdrawn(v.ID) && !o.IsWithdrawn(v.ID) {
 				warnings = append(warnings, fmt.Sprintf("version %s of osimage '%s' is no longer rolled back: %s", v.ID, o.Name, Audience(after, v)))
 			}
+		}
+	}
+	return warnings
+}
+
+// untriedStarts warns if staging begins with a version that has not run, although another one has.
+func untriedStarts(before, after *inventory.Inventory) (warnings []string) {
+	hasRun := func(v *inventory.ImageVersion) bool { return v.HasRun || canary.IsProven(after.Proof(v.ID)) }
+	for o := range after.OSImages() {
+		was, existed := before.OSImageByID(o.ID)
+		if !existed || was.Staged || !o.Staged {
+			continue
+		}
+		v, exists := after.BootVersion(o.ID)
+		if exists && !hasRun(v) && slices.ContainsFunc(after.SortedVersions(o.ID), hasRun) {
+			const text = "version %s of osimage '%s' counts as promoted, although it is not known to work. To stay on an earlier one: luna osimage promote %[2]s VERSION"
+			warnings = append(warnings, fmt.Sprintf(text, v.ID, o.Name))
 		}
 	}
 	return warnings

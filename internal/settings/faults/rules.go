@@ -62,6 +62,7 @@ var rules = []rule{
 // They are not cached: they may read the reports of nodes, but must not read all nodes.
 var steps = []rule{
 	{"not built", eachOSImage(ofNotPacked)},
+	{"group behind", eachGroup(ofLag)},
 	{"unreachable", eachGroup(ofUnreachable)},
 	{"no dhcp", eachGroup(ofNoDHCP)},
 	{"switch login", ofSwitches},

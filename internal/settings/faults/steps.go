@@ -18,6 +18,15 @@ func ofNotPacked(inv *inventory.Inventory, o *inventory.OSImage) []fault {
 	return step(warning, text, as(finding.ImageNotBuilt, finding.Subjects{"image": o.Name}))
 }
 
+// ofLag returns a group that has not yet had a canary for the version that other groups boot.
+func ofLag(inv *inventory.Inventory, g *inventory.Group) []fault {
+	latest, exists := inv.BootVersion(g.OSImage)
+	if !exists || g.Version != nil || !inv.AwaitsCanary(latest, g) || inv.Proof(latest.ID).HasFailed(g.ID) || inv.CountNodes(g.ID) == 0 {
+		return nil
+	}
+	return plain(advice, fmt.Sprintf("version %[1]s is promoted for other groups, but not yet for group '%[2]s': luna node redeploy %%%[2]s --version %[1]s", latest.ID, g.Name))
+}
+
 // ofUnreachable returns a boot network without a way to the heads. Commands get the same text from inventory.Losses.
 func ofUnreachable(inv *inventory.Inventory, g *inventory.Group) []fault {
 	text := inventory.Unreachable(inv, g)

@@ -27,7 +27,15 @@ func eachTarget(find func(target) []fault) finder {
 		if err != nil {
 			return nil // other rules report a missing version
 		}
-		return find(target{inv, g, n, v})
+		all := find(target{inv, g, n, v})
+		draft, _ := inv.NewestVersion(g.OSImage)
+		if all == nil || draft == nil || !inv.AwaitsCanary(draft, g) || find(target{inv, g, n, draft}) != nil {
+			return all
+		}
+		for i := range all {
+			all[i].text += ". The draft " + draft.ID + " already has the correction, and only needs its promotion"
+		}
+		return all
 	}
 	return func(inv *inventory.Inventory, s scope) []fault {
 		all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return of(inv, g, nil) })
