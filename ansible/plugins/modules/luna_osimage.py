@@ -1,15 +1,15 @@
 #!/usr/bin/python
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""Manage and pack osimages"""
+"""Manage and build osimages"""
 
 DOCUMENTATION = r"""
 ---
 module: luna_osimage
-short_description: Manage and pack osimages
+short_description: Manage and build osimages
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Adds, imports, changes, packs, unpacks and deletes an osimage. The tree of the osimage is on the head that receives the request.
+  - Adds, imports, changes, builds, unpacks and deletes an osimage. The tree of the osimage is on the head that receives the request.
   - Deleting the osimage does not delete the tree.
 extends_documentation_fragment:
   - clustervision.luna.head
@@ -22,10 +22,10 @@ options:
     required: true
   pack:
     description:
-      - Pack the tree on the head that receives the request. The task reports a change if the result is a new version.
+      - Build a version from the tree on the head that receives the request. The task reports a change if the result is a new version.
       - The task waits until enough heads have a copy and nodes can boot the version. It fails after ten minutes of waiting.
-      - Packing an unchanged tree takes the same time. The third example packs only after a change.
-      - In check mode, the task reports a change only if the osimage was never packed.
+      - A build of an unchanged tree also takes time. The third example builds only after a change.
+      - In check mode, the task reports a change only if the osimage was never built.
     type: bool
     default: false
   test:
@@ -66,7 +66,7 @@ options:
         description: Timeout for each step, in seconds.
         type: int
   copy_boot:
-    description: Pack the initrd in the tree instead of building an initrd.
+    description: Copy the initrd from the tree instead of building an initrd.
     type: bool
     default: false
   rebuild:
@@ -85,7 +85,7 @@ options:
     type: str
   source:
     description:
-      - Import the tree, unless the osimage has the digest of this source already. O(pack) packs the tree.
+      - Import the tree, unless the osimage has the digest of this source already. With O(pack), a build follows.
       - The source is C(docker://REGISTRY/IMAGE:TAG), or the absolute path of an OCI layout, an OCI archive, a Docker archive or a tar file on the head.
       - The variables E(HTTPS_PROXY), E(HTTP_PROXY), E(NO_PROXY) and E(SSL_CERT_FILE) of the task apply.
       - With O(digest), the task only records both values. An empty text unsets the recorded source.
@@ -113,13 +113,13 @@ options:
   force:
     description:
       - Let O(source) and O(unpack) replace a directory with files that no version has.
-      - Let O(pack) pack a tree that lacks the changes of another head.
+      - Let O(pack) build from a tree that lacks the changes of another head.
     type: bool
     default: false
 """
 
 EXAMPLES = r"""
-- name: Add and pack an osimage
+- name: Add and build an osimage
   clustervision.luna.luna_osimage:
     name: compute
     path: /opt/luna/os/compute
@@ -132,7 +132,7 @@ EXAMPLES = r"""
   delegate_to: compute.osimages.luna
   register: packages
 
-- name: Pack the osimage if its tree has changed
+- name: Build the osimage if its tree has changed
   clustervision.luna.luna_osimage:
     name: compute
     pack: "{{ packages is changed }}"
@@ -142,7 +142,7 @@ EXAMPLES = r"""
     name: compute
     rollback_to: 5f0c2a9be1d37a64
 
-- name: Import and pack a container image
+- name: Import and build a container image
   clustervision.luna.luna_osimage:
     name: compute
     source: docker://registry.example.com/hpc/compute:2
@@ -189,7 +189,7 @@ object:
       type: str
       sample: "console=ttyS0,115200"
     versions:
-      description: Packed versions, newest first, each with C(id), C(created), C(kernver), C(state) and C(heads).
+      description: Built versions, newest first, each with C(id), C(created), C(kernver), C(state) and C(heads).
       type: list
       sample: [{id: 5f0c2a9be1d37a64, state: boots, heads: [head1, head2]}]
     comment:
