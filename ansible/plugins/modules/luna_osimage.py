@@ -82,6 +82,7 @@ options:
     description:
       - Let the nodes boot the version with this ID, and withdraw all newer versions. The first digits of the ID are enough.
       - C(previous) selects the version before the version that nodes boot. So each run of such a task goes back one more version.
+      - With O(staged), a rollback also withdraws the newer drafts, and promotes its target only for groups that lose their version.
     type: str
   source:
     description:
@@ -210,6 +211,7 @@ users:
 
 import os
 import time
+from typing import Optional
 
 from ansible_collections.clustervision.luna.plugins.module_utils.head import Refused, url
 from ansible_collections.clustervision.luna.plugins.module_utils.task import Task
@@ -282,6 +284,25 @@ def pack(task):
         task.changed = True
     task.messages.append("osimage %s is packed: version %s" % (task.name, made))
     wait_replicated(task, made)
+
+
+def newest_except(versions: list, withdrawn: Optional[str]) -> Optional[str]:
+    """Return the ID of the newest version that is not in the field withdrawn of an osimage."""
+    return next((v["id"] for v in versions if v["id"] not in (withdrawn or "").split(",")), None)
+
+
+def rollback(task: Task) -> None:
+    """Roll the osimage back."""
+    to = task.params["rollback_to"]
+    path = url("/v1/osimages/%s/rollback", task.name)
+    if to != "previous":
+        task.write("POST", path + url("?to=%s", to))
+        return
+    # A second request would go back one more version, so the repetition names the target. The first request does not, because the
+    # groups of a staged osimage would then get the target instead of their own earlier versions.
+    versions = task.client.get(url("/v1/osimages/%s", task.name))["versions"]
+    target = newest_except(versions, task.client.preview("POST", path, None)["changes"][0]["after"]["withdrawn"])
+    task.write("POST", path, repeat=("POST", path + url("?to=%s", target), None))
 
 
 def environment(task):
@@ -358,16 +379,6 @@ def main():
         force=dict(type="bool", default=False),
     ), required_together=[("registry_username", "registry_password")])
 
-    def rollback(to):
-        path = url("/v1/osimages/%s/rollback", task.name)
-        repeat = None
-        if to != "previous":
-            path += url("?to=%s", to)
-        else:  # a second request would go back one more version
-            withdrawn = task.client.preview("POST", path, None)["changes"][0]["after"]["withdrawn"]
-            repeat = ("PATCH", url("/v1/osimages/%s", task.name), dict(withdrawn=withdrawn))
-        task.write("POST", path, repeat=repeat)
-
     def present():
         if task.params["rollback_to"] and task.params["pack"]:
             task.refuse("pack and rollback_to exclude each other")
@@ -395,7 +406,7 @@ def main():
         if p["pack"] and not packed:
             pack(task)
         if task.params["rollback_to"]:
-            rollback(task.params["rollback_to"])
+            rollback(task)
 
     task.run(present)
 
