@@ -22,7 +22,7 @@ options:
     required: true
   pack:
     description:
-      - Build a version from the tree on the head that receives the request. The task reports a change if the result is a new version.
+      - Build a version from the tree on the head that receives the request. The task reports a change if the result was not the newest version.
       - The task waits until enough heads have a copy and nodes can boot the version. It fails after ten minutes of waiting.
       - A build of an unchanged tree also takes time. The third example builds only after a change.
       - In check mode, the task reports a change only if the osimage was never built.
@@ -280,7 +280,8 @@ def pack(task):
     made = run_job(task, "pack", request, packs=True).get("version")
     if request["comment"]:
         check_comment(task, made, before)
-    if made not in [v["id"] for v in before["versions"]]:
+    old, new = [[v["id"] for v in image["versions"]] for image in (before, task.get())]
+    if made not in old or old[0] != new[0]:  # a tree with earlier content makes that version the newest again
         task.changed = True
     task.messages.append("osimage %s is packed: version %s" % (task.name, made))
     wait_replicated(task, made)
