@@ -24,6 +24,7 @@ options:
     description:
       - Build a version from the tree on the head that receives the request. The task reports a change if the result was not the newest version.
       - The task waits until enough heads have a copy and nodes can boot the version. It fails after ten minutes of waiting.
+      - With O(staged), each build but the first is a draft, which nodes boot only after a rollout or O(promote).
       - A build of an unchanged tree also takes time. The third example builds only after a change.
       - In check mode, the task reports a change only if the osimage was never built.
     type: bool
@@ -78,6 +79,16 @@ options:
       - With O(pack), store a note with the version, as one line of at most 200 characters.
       - If the result is an existing version, the note replaces its note, and the task reports a change if they differ.
     type: str
+  promote:
+    description:
+      - Promote a version of a staged osimage for all groups, without a canary. Nodes get it at their next installation.
+      - The value is the ID of a version, or its first digits, or C(newest).
+      - With O(pack), C(newest) is the result of that build, and the task fails if a rollback has withdrawn this result.
+        Otherwise it is the newest version that no rollback has withdrawn.
+      - If the osimage is not staged, or the heads are older than Luna 2.2.0, the task fails before it builds.
+      - Check mode cannot predict the result of a build, so it shows the promotion of the newest existing version.
+    type: str
+    version_added: "2.2.0"
   rollback_to:
     description:
       - Let the nodes boot the version with this ID, and withdraw all newer versions. The first digits of the ID are enough.
@@ -138,6 +149,15 @@ EXAMPLES = r"""
     name: compute
     pack: "{{ packages is changed }}"
 
+- name: Build a draft of a staged osimage, and promote it if it boots in a virtual machine
+  clustervision.luna.luna_osimage:
+    name: compute
+    staged: true
+    pack: true
+    build_comment: update of OpenSSL
+    test: true
+    promote: newest
+
 - name: Return to a good version
   clustervision.luna.luna_osimage:
     name: compute
@@ -189,10 +209,18 @@ object:
       description: Kernel options.
       type: str
       sample: "console=ttyS0,115200"
+    staged:
+      description: Whether nodes boot only promoted versions. Heads before Luna 2.2.0 do not return it.
+      type: bool
     versions:
-      description: Built versions, newest first, each with C(id), C(created), C(kernver), C(state) and C(heads).
+      description:
+        - Built versions, newest first, each with C(id), C(created), C(kernver), C(state) and C(heads).
+        - C(comment) is the note of the build.
+        - In a staged osimage, C(draft) is true while a version waits for its first promotion, and its state is C(ready).
+          C(promoted) is true after a promotion, and C(promoted_groups) is the hostlist of the groups whose promoted version it is now.
+        - These four keys are missing if they are false or empty.
       type: list
-      sample: [{id: 5f0c2a9be1d37a64, state: boots, heads: [head1, head2]}]
+      sample: [{id: 5f0c2a9be1d37a64, state: boots, heads: [head1, head2], promoted: true, promoted_groups: compute}]
     comment:
       description: Comment. Null if there is none.
       type: str
@@ -267,14 +295,14 @@ def check_comment(task, version, before):
         task.module.warn("version %s lacks the build_comment: upgrade all heads, and run the task again" % version)
 
 
-def pack(task):
-    """Pack the tree."""
+def pack(task: Task) -> Optional[str]:
+    """Build a version, and return its ID, except in check mode."""
     before = task.get()
     if task.check:
         if not (before and before["versions"]):
             task.changed = True
         task.messages.append("osimage %s would be packed" % task.name)
-        return
+        return None
     request = {option: task.params[option] for option in ("copy_boot", "force", "rebuild")}
     request["comment"] = task.params["build_comment"]
     made = run_job(task, "pack", request, packs=True).get("version")
@@ -285,11 +313,48 @@ def pack(task):
         task.changed = True
     task.messages.append("osimage %s is packed: version %s" % (task.name, made))
     wait_replicated(task, made)
+    return made
+
+
+def check_staged(task: Task) -> None:
+    """Refuse a promotion before the task builds, because the build of an osimage that is not staged goes to all nodes."""
+    image = task.get()
+    if image and "staged" not in image:
+        raise Refused("refused", "promote needs Luna 2.2.0 or later: upgrade luna on all heads", task.noun, task.name)
+    staged = task.params["staged"]
+    if staged is None:
+        staged = image and image["staged"]
+    if not staged:
+        text = "osimage '%s' is not staged, so nodes boot each build at once: set staged: true, or leave out promote" % task.name
+        raise Refused("refused", text, task.noun, task.name)
 
 
 def newest_except(versions: list, withdrawn: Optional[str]) -> Optional[str]:
     """Return the ID of the newest version that is not in the field withdrawn of an osimage."""
     return next((v["id"] for v in versions if v["id"] not in (withdrawn or "").split(",")), None)
+
+
+def promote(task: Task, built: Optional[str]) -> None:
+    """Promote a version for all groups. The request names it, so that another build cannot change the meaning of a repetition."""
+    p = task.params
+    image = task.get() or dict(versions=[])  # check mode has not added it
+    version = p["promote"]
+    if version == "newest":
+        version = built or newest_except(image["versions"], image.get("withdrawn"))
+    if not version:
+        if task.check and p["pack"]:
+            return  # the first build is promoted anyway
+        raise Refused("refused", "osimage '%s' has no version to promote: build one with pack: true" % task.name, task.noun, task.name)
+    matches = [v for v in image["versions"] if v["id"].startswith(version.lower())]
+    if task.check and len(matches) == 1 and (not image["staged"] or matches[0]["state"] == "replicating"):
+        task.changed = True  # the head would refuse the dry run, because check mode has neither staged the osimage nor waited
+        task.messages.append("version %s would be promoted" % matches[0]["id"])
+        return
+    if task.check and not matches and not image.get("staged"):
+        raise Refused("not-found", "osimage '%s' has no version '%s'" % (task.name, version), "version", version)
+    if len(matches) == 1 and not task.check:
+        wait_replicated(task, matches[0]["id"])
+    task.write("POST", url("/v1/osimages/%s/promote?version=%s", task.name, version))
 
 
 def rollback(task: Task) -> None:
@@ -318,14 +383,14 @@ def environment(task):
     return found
 
 
-def import_tree(task, before, packs):
-    """Import the source, and return whether the import has packed the tree."""
+def import_tree(task: Task, before: Optional[dict], packs: bool) -> Optional[str]:
+    """Import the source, and return the ID of the version if the import has built one."""
     p = task.params
     if task.check:
         if not before or before.get("source") != p["source"]:
             task.changed = True
             task.messages.append("%s would be imported" % p["source"])
-        return False
+        return None
     last = run_job(task, "import", dict(
         environment(task), source=p["source"], path=p["path"], platform=p["platform"], insecure=p["insecure"], force=p["force"],
         username=p["registry_username"], password=p["registry_password"], if_changed=True, no_pack=not packs), packs)
@@ -333,7 +398,7 @@ def import_tree(task, before, packs):
         task.changed = True
     if last.get("version"):
         wait_replicated(task, last["version"])
-    return bool(last.get("version"))
+    return last.get("version")
 
 
 def unpack(task):
@@ -371,6 +436,7 @@ def main():
         copy_boot=dict(type="bool", default=False),
         rebuild=dict(type="bool", default=False),
         build_comment=dict(type="str"),
+        promote=dict(type="str"),
         rollback_to=dict(type="str"),
         platform=dict(type="str"),
         registry_username=dict(type="str"),
@@ -383,12 +449,16 @@ def main():
     def present():
         if task.params["rollback_to"] and task.params["pack"]:
             task.refuse("pack and rollback_to exclude each other")
+        if task.params["rollback_to"] and task.params["promote"]:
+            task.refuse("promote and rollback_to exclude each other")
         if task.params["test_options"] and not task.params["test"]:
             task.refuse("test_options need test: true")
-        p, fields, packed = task.params, task.fields(), False
+        p, fields, built = task.params, task.fields(), None
         imports = p["source"] and not p["digest"]
         if imports and p["unpack"]:
             task.refuse("source and unpack both replace the tree: give one of them")
+        if p["promote"]:
+            check_staged(task)
         if imports:
             # The import records the source and the path, if it succeeds.
             fields = {name: value for name, value in fields.items() if name not in ("source", "path")}
@@ -397,16 +467,18 @@ def main():
                 task.apply(fields)
             # The settings of a new osimage must be stored before its first pack.
             plain_pack = p["pack"] and not p["copy_boot"] and not p["rebuild"] and not p["build_comment"]
-            packed = import_tree(task, before, plain_pack and bool(before or not fields))
+            built = import_tree(task, before, plain_pack and bool(before or not fields))
             if not before and not task.check:
                 task.apply(fields)
         else:
             if p["unpack"]:
                 unpack(task)
             task.apply(fields)
-        if p["pack"] and not packed:
-            pack(task)
-        if task.params["rollback_to"]:
+        if p["pack"] and not built:
+            built = pack(task)
+        if p["promote"]:
+            promote(task, built)
+        if p["rollback_to"]:
             rollback(task)
 
     task.run(present)
