@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -57,4 +59,25 @@ func TestStagedImage(t *testing.T) {
 	b.wait(t, `document.querySelector("main table")?.innerText.includes("compute,gpu")`)
 	expect("State", "promoted: nodes of group compute,gpu boot this version", "was promoted", "was promoted")
 	b.noErrors(t, "staged image")
+}
+
+// TestFailedPromotion verifies the states after a promoted version has failed, when its group boots the last good version instead.
+func TestFailedPromotion(t *testing.T) {
+	b := open(t, newHead(t, noDisk).link(t))
+	b.wait(t, views[0].shown)
+	images, err := json.Marshal([]api.OSImage{{Name: "compute", Versions: []api.Version{
+		{ID: "2222222222222222", State: api.VersionReady, Heads: []string{"h1"}, Promoted: true, PromotedGroups: "gpu", FailedOn: "gpu1"},
+		{ID: "1111111111111111", State: api.VersionReady, Heads: []string{"h1"}, Promoted: true, LastGood: true},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	have := evaluate[[]string](t, b, `import(new URL("views.js", document.querySelector("script[type=module]").src)).then(({panelsOf}) => {
+		const [, [panel]] = panelsOf("images");
+		panel.update(`+string(images)+`);
+		return [...panel.section.querySelectorAll("tbody tr")].map(row => row.cells[4].textContent);
+	})`, chromedp.EvalAwaitPromise)
+	if want := []string{"promoted for group gpu; failed on gpu1", "the last good version"}; !slices.Equal(have, want) {
+		t.Errorf("the states are %q, want %q", have, want)
+	}
 }
