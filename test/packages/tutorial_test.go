@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +21,14 @@ const tutorialPage = source + "/docs/tutorial.md"
 // TestTutorial runs the tutorial in a minimal Debian 12 without systemd and KVM, once for each way of installation.
 func TestTutorial(t *testing.T) {
 	dist := soakPackages(t)
+	sections, update := []string{"5. Describe the cluster", "6. Boot the node", "7. Log in"}, "8. Update the node"
+	var withExamples []string
+	for _, e := range transcript.Read(t, tutorialPage).Examples() {
+		withExamples = append(withExamples, e.Section)
+	}
+	if have, want := slices.Compact(withExamples), append(sections, update); !slices.Equal(have, want) {
+		t.Fatalf("the sections %q have examples, want %q", have, want)
+	}
 	debian := filepath.Join(t.TempDir(), "debian")
 	shell(t, `mmdebstrap --quiet --variant=minbase bookworm "$1" ${LUNA_LAB_MIRROR:-}
 		cp -r "$2" "$1/root/packages"
@@ -35,8 +44,12 @@ func TestTutorial(t *testing.T) {
 			c.download(section("2. Build the operating system of the node", 1))
 			c.run(section("3. Connect the network", 1))
 			c.run(section("4. Start the agent", 1))
-			c.follow("5. Describe the cluster", "6. Boot the node", "7. Log in")
-			c.run(section("8. Remove the virtual node", 1))
+			page := transcript.Read(t, tutorialPage)
+			c.follow(page, sections...)
+			if way == "packages" { // the update takes three more boots, and does not depend on the way
+				c.follow(page, update)
+			}
+			c.run(section("9. Remove the virtual node", 1))
 		})
 	}
 }
@@ -106,20 +119,26 @@ func (c plainContainer) run(script string) {
 	c.t.Logf("%s\n%s", script, c.enter(showLogs+script, "--net"))
 }
 
-// follow runs the examples of some sections, and compares their output with the page.
-func (c plainContainer) follow(sections ...string) {
+// packageVersion is the version of a Debian package, which changes with the mirror.
+var packageVersion = regexp.MustCompile(`\b\d+(\.\d+)+-\d[\w.+~]*(\s|$)`)
+
+// follow runs the examples of some sections, and compares their output with the page. Their other blocks need the mirror.
+func (c plainContainer) follow(page *transcript.Page, sections ...string) {
 	c.t.Helper()
-	var followed []string
-	for _, e := range transcript.Read(c.t, tutorialPage).Examples() {
-		out, err := transcript.OnTerminal(c.command(showLogs+e.Script(), "--net"))
-		if err != nil {
-			c.t.Fatalf("%s\n%v:\n%s", e.Command, err, out)
+	for _, b := range page.Blocks {
+		if !slices.Contains(sections, b.Section) {
+			continue
 		}
-		e.Check(c.t, out)
-		followed = append(followed, e.Section)
-	}
-	if followed = slices.Compact(followed); !slices.Equal(followed, sections) {
-		c.t.Errorf("the sections %q have examples, want %q", followed, sections)
+		if len(b.Examples) == 0 {
+			c.download(b.Code)
+		}
+		for _, e := range b.Examples {
+			out, err := transcript.OnTerminal(c.command(showLogs+e.Script(), "--net"))
+			if err != nil {
+				c.t.Fatalf("%s\n%v:\n%s", e.Command, err, out)
+			}
+			e.Check(c.t, out, packageVersion)
+		}
 	}
 }
 
