@@ -323,6 +323,10 @@ components:
           type:
             - array
             - "null"
+        version:
+          description: "draft to try in place of the newest one: its ID, or the beginning"
+          maxLength: 64
+          type: string
       type: object
     Applied:
       additionalProperties: false
@@ -5134,6 +5138,9 @@ components:
         settings:
           description: what brings the settings of the node up to date, as in the field settings of a node
           type: string
+        staged:
+          description: the osimage is staged
+          type: boolean
         suspect:
           description: "probable cause of the failure: version, version-in-group, settings or machine"
           type: string

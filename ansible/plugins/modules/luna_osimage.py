@@ -364,8 +364,8 @@ def rollback(task: Task) -> None:
     if to != "previous":
         task.write("POST", path + url("?to=%s", to))
         return
-    # A second request would go back one more version, so the repetition names the target. The first request does not, because the
-    # groups of a staged osimage would then get the target instead of their own earlier versions.
+    # A second request would go back one more version, so the repetition names the target. The first request does not, because
+    # naming a version can promote it for groups of a staged osimage that have their own earlier version.
     versions = task.client.get(url("/v1/osimages/%s", task.name))["versions"]
     target = newest_except(versions, task.client.preview("POST", path, None)["changes"][0]["after"]["withdrawn"])
     task.write("POST", path, repeat=("POST", path + url("?to=%s", target), None))
