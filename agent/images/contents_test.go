@@ -78,7 +78,7 @@ func TestDefaultsOfDiff(t *testing.T) {
 		{name: "a canary has returned", hasRun: "a", proof: returned, want: "bd"},
 		{name: "nodes boot another version", hasRun: "a", replicating: "d", want: "cd"},
 		{name: "after a rollback", withdrawn: "d", hasRun: "d", want: "bc"},
-		{name: "no earlier version", withdrawn: "b,c,d"},
+		{name: "after a rollback to the first version", withdrawn: "b,c,d", want: "da"},
 		{name: "all are rolled back", withdrawn: "a,b,c,d"},
 	} {
 		image := &inventory.OSImage{ID: 1, Name: "compute"}
