@@ -56,6 +56,7 @@ func TestStaging(t *testing.T) {
 
 	draft := s.pack("compute", "a")
 	s.boots(firstVersion, "n2", "n3")
+	s.luna("cluster status", "luna node redeploy tries version "+draft+", unless you add --promoted")
 	s.luna("osimage versions compute", "draft", "promoted for group compute,gpu")
 	if out := s.luna("node list --outdated"); strings.Contains(out, "n1") {
 		t.Errorf("a draft makes a node outdated:\n%s", out)

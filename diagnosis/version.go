@@ -127,18 +127,26 @@ func (n *node) isRefusedRollback(command string) bool {
 	return err != nil
 }
 
+// installing returns a redeployment, or the request without which it would skip a node with root=disk.
+func (n *node) installing(redeploy finding.Advice) remedies {
+	if !n.site.Inventory.IsInstalled(n.Node) {
+		return remedies{redeploy}
+	}
+	return remedies{try(reinstall+"{nodes}", "let the next boot "+redeploy.Effect, reinstalls)}
+}
+
 // rollback returns the commands against a problem that has begun with a pack.
 func rollback(n *node, o onset) remedies {
 	inv := n.site.Inventory
 	if n.state.Outdated { // after a rollback or a further pack
 		effect := "install version " + n.state.Wanted + ", which has replaced the version with the problem"
 		if n.state.State == api.NodeUp {
-			return remedies{try("luna node redeploy {nodes}", effect, restarts)}
+			return n.installing(try("luna node redeploy {nodes}", effect, restarts))
 		}
 		return remedies{try("lpower {nodes} reset", effect, restarts, needsBMC)}
 	}
 	if v, exists := inv.Version(o.bad.Version); exists && inv.IsDraft(v, n.Group) { // a rollback could take a version from other nodes
-		return remedies{try("luna node redeploy {nodes} --promoted", "leave the draft, and install the promoted version", restarts)}
+		return n.installing(try("luna node redeploy {nodes} --promoted", "leave the draft, and install the promoted version", restarts))
 	}
 	if p := inv.Proof(o.bad.Version); p.HasFailed(n.Group) && !p.HasFailed(0) {
 		return nil // the version works in other groups, so the warning about it advises a pin

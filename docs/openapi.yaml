@@ -2571,6 +2571,9 @@ components:
     ImageStatus:
       additionalProperties: false
       properties:
+        draft:
+          description: newest version of a staged osimage, if no group has it yet
+          type: string
         heads:
           description: heads with a copy of the version
           items:

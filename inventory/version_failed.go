@@ -74,10 +74,16 @@ func (inv *Inventory) newest(image ID, condition func(*ImageVersion) bool) (newe
 	return newest, newest != nil
 }
 
-// triesVersion reports whether a node is a canary of a version. A machine that has not begun the boot of its turn no longer counts.
+// triesVersion reports whether a node is a canary of a version. A machine that has not begun the boot of its turn no longer counts,
+// and neither does a node that has since returned healthy with another version.
 func (inv *Inventory) triesVersion(node ID, version string) bool {
 	return inv.Proof(version).hasCanary(func(c Canary) bool {
-		return c.Node == node && (!c.Failure.NoBoot || inv.Attempt(node).Open)
+		if c.Node != node {
+			return false
+		}
+		last := inv.Attempt(node)
+		hasLeft := !last.IsUnsettled() && last.System.Version != "" && last.System.Version != version
+		return !hasLeft && (!c.Failure.NoBoot || last.Open)
 	})
 }
 

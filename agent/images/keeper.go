@@ -175,6 +175,9 @@ func (k *keeper) stopSeeding(infoHash string) {
 
 // fetch downloads an artifact of a version from the remote heads into the store.
 func (k *keeper) fetch(ctx context.Context, v *inventory.ImageVersion, d swarm.Descriptor) error {
+	if !v.Ready && len(v.Holders) == 0 { // after a restore without the images, a wait for each version would delay the next build
+		return fmt.Errorf("fetch %s: %w", d.Name, errNotOffered)
+	}
 	if err := k.store.HasRoom(d.Size); err != nil {
 		return fmt.Errorf("fetch %s: %w", d.Name, err)
 	}

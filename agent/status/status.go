@@ -186,6 +186,9 @@ func imagesOf(inv *inventory.Inventory) []api.ImageStatus {
 			s.Outdated = append(s.Outdated, uses[v.ID].Outdated...)
 		}
 		inventory.SortNames(s.Outdated)
+		if v, ok := inv.NewestVersion(o.ID); ok && inv.IsDraft(v, 0) {
+			s.Draft = v.ID
+		}
 		if v, ok := inv.BootVersion(o.ID); ok {
 			s.Version = v.ID
 			for h := range inv.Heads() {

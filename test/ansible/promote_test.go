@@ -120,7 +120,7 @@ func TestStaging(t *testing.T) {
 		{about: "repetition", options: with(build("c"), "promote", "newest"), versions: "c:boots,g b:ready a:ready"},
 		{about: "lost rollback", options: with(lost, "rollback_to", "previous"), changed: true, versions: "c:withdrawn b:boots,g a:ready", says: "it was made"},
 		{about: "withdrawn build", options: o{"pack": true, "promote": "newest"}, refusal: "is rolled back"},
-		{about: "newest after the rollback", options: o{"promote": "newest"}, changed: true, versions: "c:withdrawn b:boots,g a:ready"},
+		{about: "newest after the rollback", options: o{"promote": "newest"}, versions: "c:withdrawn b:boots,g a:ready"},
 		{about: "lost promotion", options: with(lost, "promote", a), changed: true, versions: "c:withdrawn b:ready,draft a:boots,g", says: "it was made"},
 		{write: "a"},
 		{about: "earlier content", options: o{"pack": true}, changed: true, versions: "a:boots,g b:ready"},

@@ -82,6 +82,8 @@ func (r *rollout) decide(n *node) (state, reason string) {
 		return Missed, d.Refusal
 	case n.access.stranger != nil: // the BMC may belong to that machine, too
 		return Missed, n.access.stranger.Error()
+	case r.Version != "" && d.Standing.Group == "":
+		return Skipped, "the node is pinned to version " + d.Wanted
 	case d.Standing.Newer != "" && !d.LocalBoot:
 		return Skipped, "the node has got the newer version " + d.Standing.Newer + " meanwhile"
 	case r.Force:

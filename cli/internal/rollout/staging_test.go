@@ -234,6 +234,8 @@ var stagingStories = map[string]func(w *world){
 		o.Version = w.versions[0]
 		w.expect("n1", o, "", "pending; version 0*1 is not a draft for group 'cpu'.*")
 		o.Version = w.versions[1]
+		w.pin(w.hosts[0], w.versions[1])
+		w.expect("n1", o, "", "skipped.*")
 		w.expectCanaries("*", o, "n4")
 		w.expectBoots(2, 2, 2, 2)
 	},
@@ -258,6 +260,27 @@ var stagingStories = map[string]func(w *world){
 			w.expect("n[1-3]", oneByOne(""), "n1 reset, n2 reset", "redeployed redeployed pending; version 0*2 has been rolled back")
 		})
 		w.expectVersions(2, 1, 1, 1)
+	},
+	"a broken machine of another group does not block the way back": func(w *world) {
+		w.apply(`{"groups": {"gpu": {"kernopts": ""}}}`)
+		w.stage()
+		w.pack("")
+		w.expectCanaries("n[1-3]", with(""), "n1")
+		w.hosts[3].isDefective = true
+		w.expect("n4", with(""), "n4 reset", "failed .*")
+		w.pack("")
+		w.expectCanaries("n[1-3]", with(""), "n1")
+		w.rollBack()
+		w.expectCanaries("n[1-3]", with("promoted"))
+		w.expectVersions(2, 2, 2, 2)
+	},
+	"a canary that has gone back keeps the good version": func(w *world) {
+		w.pack("sshd")
+		w.expect("n1", with(""), "n1 reset", "failed .*")
+		w.pin(w.hosts[0], w.versions[0])
+		w.expect("n1", with(""), "n1 reset", "redeployed")
+		w.pin(w.hosts[0], "")
+		w.expectBoots(1, 1, 1, 1)
 	},
 	"all canaries must return": func(w *world) {
 		w.stage()

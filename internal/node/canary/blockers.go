@@ -31,6 +31,8 @@ func (l *Ledger) blockers(f Facts) (all []blocker) {
 			return true
 		case c.Minor && t.Returned, l.isDead(c): // the machine is the probable cause
 			return false
+		case t.Returned && l.promotesElsewhere(c, f):
+			return false
 		case t.Settings == f.Wanted.Settings, !isVersionProven:
 			return true
 		case hasGroupSettings(t):

@@ -32,6 +32,17 @@ func (l *Ledger) isDraft(f Facts) bool {
 	return f.Draft && !slices.Contains(l.promotions, inventory.GroupVersion{Group: f.Group, Version: f.Wanted.Version})
 }
 
+// promotesElsewhere reports whether a canary tries a proven system only to promote it for another group than that of a node. Its result
+// matters for the node only while the node needs a promotion too, and not if its machine is at fault.
+func (l *Ledger) promotesElsewhere(c inventory.Canary, f Facts) bool {
+	n, hasNode := l.inv.NodeByID(c.Node)
+	v, hasVersion := l.inv.Version(f.Wanted.Version)
+	if !hasNode || !hasVersion || n.Group == f.Group || !l.inv.IsDraft(v, n.Group) {
+		return false
+	}
+	return !f.Draft || c.Failure.Suspect == inventory.SuspectMachine
+}
+
 // describeAim adds what a rollout needs to keep its version, and to tell people about drafts.
 func (v *View) describeAim(s *Standing, n *inventory.Node, f Facts) {
 	g, exists := v.inv.GroupByID(n.Group)
@@ -78,9 +89,10 @@ func SpareDrafts(inv *inventory.Inventory, nodes []string) string {
 		_, isPinned := inventory.PinOf(g, n)
 		newest, hasVersion := inv.NewestVersion(g.OSImage)
 		last := inv.Attempt(n.ID)
-		tried, _ := inv.Version(last.System.Version)
-		triesDraft := last.IsUnsettled() && tried != nil && inv.AwaitsCanary(tried, g) // a later draft may be its correction
-		if hasVersion && !isPinned && !triesDraft && inv.IsDraft(newest, g.ID) {
+		if !hasVersion || isPinned || !inv.IsDraft(newest, g.ID) {
+			continue
+		}
+		if isTrying := last.IsUnsettled() && last.System.Version == newest.ID; !isTrying {
 			return " --promoted"
 		}
 	}

@@ -33,7 +33,7 @@ func eachTarget(find func(target) []fault) finder {
 			return all
 		}
 		for i := range all {
-			all[i].text += ". The draft " + draft.ID + " already has the correction, and only needs its promotion"
+			all[i].text += ". The draft " + draft.ID + " already has the correction, so try it: luna node redeploy %" + g.Name
 		}
 		return all
 	}
