@@ -36,12 +36,18 @@ func (w *Lapses) Check(ctx context.Context, inv *inventory.Inventory, now time.T
 	}
 	earlier := w.troubled
 	w.troubled = map[turnOfNode]time.Duration{}
-	l := NewView(inv, now).ledger
+	var open []*inventory.Node
 	for n := range inv.Nodes() {
-		a := inv.Attempt(n.ID)
-		if !a.Open {
-			continue
+		if inv.Attempt(n.ID).Open {
+			open = append(open, n)
 		}
+	}
+	if open == nil {
+		return nil
+	}
+	l := NewView(inv, now).ledger
+	for _, n := range open {
+		a := inv.Attempt(n.ID)
 		if a.Holds && !wasSeen(a, now, longPatience) {
 			a.Holds = false
 			l.attempts[n.ID] = a
