@@ -171,6 +171,13 @@ func (h *Head) LunaIn(ctx context.Context, stdin string, args ...string) (string
 	return run(h.Host.Command(ctx, append([]string{h.program(), "--server", "unix://" + h.Socket()}, args...)...), h.site.Lab.Dir(), stdin, args)
 }
 
+// StartLuna starts a luna command on the head, for a test that sends it signals. They arrive also if the test runs under nohup.
+func (h *Head) StartLuna(ctx context.Context, args ...string) (*lab.Process, error) {
+	cmd := h.Host.Command(ctx, append([]string{"env", "--default-signal", h.program(), "--server", "unix://" + h.Socket()}, args...)...)
+	cmd.Env = append(os.Environ(), "HOME="+h.site.Lab.Dir())
+	return h.Host.StartCommand("luna", cmd)
+}
+
 // LunaFrom runs a luna command on any host over TLS. The credentials are in the directory home. The heads write
 // credentials to the directory of the lab.
 func (h *Head) LunaFrom(ctx context.Context, from *lab.Host, home string, args ...string) (string, error) {

@@ -1,13 +1,16 @@
 package sync
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -20,6 +23,7 @@ func TestCanary(t *testing.T) {
 		run  func(*cluster, []*machine)
 	}{
 		{"FailedPostscript", failedPostscript}, // first, because the installer of a copied initrd counts as too old for files
+		{"ClosedTerminal", closedTerminal},
 		{"FailedVersion", failedVersion},
 		{"ReplacedKey", replacedKey},
 		{"KernelOption", kernelOption},
@@ -70,6 +74,30 @@ func failedPostscript(c *cluster, machines []*machine) {
 
 	c.luna("group", "set", "compute", "postscript=true\nnonsense --now\ntrue\n")
 	c.stopsAtCanary(machines, "postscript: line 2: nonsense: exit 127", "--settings")
+	c.luna("undo")
+	c.contains(c.redeploy(0, "%compute"), "node001: redeployed", "node002: current")
+}
+
+func closedTerminal(c *cluster, machines []*machine) {
+	soak.Only(c.TB, "the leader watches a failing canary for half a minute")
+	c.luna("group", "set", "compute", "postscript=other-nonsense\ntrue\n")
+	before := len(machines[0].bmc.Calls())
+	command, err := c.head.StartLuna(c.Context(), "node", "redeploy", "%compute", "--settings")
+	c.must(err)
+	c.must(site.Until(c.Context(), time.Minute, "the canary restarts", func() error {
+		if len(machines[0].bmc.Calls()) == before {
+			return errors.New("its BMC has got no order")
+		}
+		return nil
+	}))
+	c.must(command.Stop(syscall.SIGHUP, time.Minute))
+	c.contains(fmt.Sprint(command.Wait(c.Context())), "exit status 130")
+	c.must(site.Until(c.Context(), 3*time.Minute, "the heads record the failure", func() error {
+		if out := c.luna("cluster", "status"); !strings.Contains(out, "have failed on node001") {
+			return errors.New(out)
+		}
+		return nil
+	}))
 	c.luna("undo")
 	c.contains(c.redeploy(0, "%compute"), "node001: redeployed", "node002: current")
 }
