@@ -217,7 +217,7 @@ func (s *server) objects() {
 	netbootRoutes(s)
 	s.nodes()
 	s.states()
-	writeObjects[inventory.NodeSpec](s, "node", RoleOperator, "localboot", "service")
+	writeObjects[inventory.NodeSpec](s, "node", RoleOperator, "localboot", "service", "maintenance")
 	on(s, RoleReader, "GET", "/v1/osimages/{name}/kernels", "List the kernels in an image directory on this head", func(ctx context.Context, in *named) (*body[[]string], error) {
 		k, err := backend(ctx).Kernels(in.Name)
 		return &body[[]string]{k}, err

@@ -327,7 +327,12 @@ type NodeSettings struct {
 	BMCPassword string `json:"bmc_password" maxLength:"20" secret:"true" since:"9" doc:"factory password of the BMC; the initial_password of the bmcsetup by default"`
 
 	BMCVLAN *int `json:"bmc_vlan" minimum:"0" maximum:"4094" since:"10" doc:"ID of the tagged VLAN of the BMC, also written BMC.vlan; 0: untagged; the BMC.vlan of the group by default"`
+
+	Maintenance string `json:"maintenance" maxLength:"200" since:"11" doc:"reason why the node is out of service, such as a ticket; such a node is never reported as a problem, and commands for several nodes neither start nor sync it"`
 }
+
+// InMaintenance reports whether a person has taken the node out of service.
+func (s NodeSettings) InMaintenance() bool { return s.Maintenance != "" }
 
 // DefaultNodeSettings are the settings of a new node.
 var DefaultNodeSettings = NodeSettings{SetupBMC: true}

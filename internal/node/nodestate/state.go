@@ -51,6 +51,7 @@ type NodeState = struct {
 	Topics      string `json:"topics,omitempty" doc:"the kind, a blank and the subject for each line of incomplete"`
 	Netboot     string `json:"netboot,omitempty" doc:"in the state netboot: the name of the entry"`
 	NextNetboot string `json:"next_netboot,omitempty" doc:"netboot entry that the next boot starts"`
+	Maintenance string `json:"maintenance,omitempty" doc:"reason why the node is out of service; its state is no problem then"`
 }
 
 // Review finds the states of nodes at one time. A Review is not safe for concurrent use.
@@ -94,7 +95,7 @@ func (r *Review) State(n *inventory.Node) NodeState {
 	wanted := r.wanted.Of(n)
 	version := Version(n, s)
 	state := NodeState{
-		Name: n.Name, Stage: s.Stage, Reported: s.Time, Up: s.Up, Queued: progress.Queued,
+		Name: n.Name, Stage: s.Stage, Reported: s.Time, Up: s.Up, Queued: progress.Queued, Maintenance: n.Maintenance,
 		Version: version, Outdated: version != "" && wanted != "" && version != wanted,
 	}
 	state.Incomplete, state.Topics = incomplete(s)
