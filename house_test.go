@@ -122,6 +122,7 @@ var mayImport = map[string][]string{
 	"internal/node/nodestate":     {"internal/settings/present", "internal/install/plan", "internal/node/boothistory", "inventory"},
 	"internal/node/nodeconfig":    {"internal/node/boothistory", "boot", "internal/node/nodestate", "internal/settings/render", "inventory"},
 	"internal/node/canary":        {"internal/settings/present", "internal/node/nodeconfig", "internal/node/reach", "internal/node/boothistory", "internal/node/nodestate", "internal/node/nodesync", "inventory"},
+	"internal/node/maintenance":   {"inventory"},
 	"internal/node/targets":       {"internal/node/canary", "inventory"},
 	"internal/node/reserved":      {"internal/settings/erasure", "boot", "inventory"},
 	"internal/node/boothistory":   {"internal/install/plan", "inventory"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/clustervision/luna/internal/node/nodestate"
@@ -179,6 +180,8 @@ type ClusterStatus struct {
 	Armed    []ArmedNodes  `json:"armed,omitempty" doc:"nodes whose next boot erases a finished installation, a preserved file system or foreign data"`
 
 	Settings []SettingsStatus `json:"settings,omitempty" doc:"nodes that are not known to have their present settings"`
+
+	Maintenance map[string][]string `json:"maintenance,omitempty" doc:"nodes in maintenance, by the reason. They appear in no other list except armed"`
 }
 
 // SettingsStatus has the nodes with the same value in their field settings.
@@ -234,7 +237,23 @@ type NodeCounts struct {
 	Service int `json:"service" doc:"nodes in service mode"`
 	Silent  int `json:"silent" doc:"nodes without any report"`
 	Netboot int `json:"netboot" doc:"nodes that have started a netboot entry"`
+
+	Maintenance int `json:"maintenance,omitempty" doc:"nodes in maintenance, which count for no state"`
 }
+
+// NodeMaintenance takes the place of the state in counts and summaries. The field State of a [NodeState] never has this value.
+const NodeMaintenance = "maintenance"
+
+// CountsAs returns the state of a node for counts and summaries.
+func CountsAs(s NodeState) string {
+	if s.Maintenance != "" {
+		return NodeMaintenance
+	}
+	return s.State
+}
+
+// CountedStates are the possible results of [CountsAs], the most urgent first.
+var CountedStates = append(slices.Clone(NodeStates), NodeMaintenance)
 
 // Counter returns the counter of a state, or nil for an unknown state.
 func (c *NodeCounts) Counter(state string) *int {
@@ -261,6 +280,8 @@ func (c *NodeCounts) Counter(state string) *int {
 		return &c.Netboot
 	case NodeNew:
 		return &c.Silent
+	case NodeMaintenance:
+		return &c.Maintenance
 	}
 	return nil
 }

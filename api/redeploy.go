@@ -13,6 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/clustervision/luna/internal/formats/oldclient"
+	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -102,6 +103,11 @@ func redeployRoutes(s *server) {
 			b.AddStandings(inv, all, in.Turns)
 		}
 		all = withStates(ctx, backend(ctx), all)
+		if oldclient.Lacks(ctx, inventory.FormatMaintenance) && !maintenance.NamesOne(in.Name) {
+			for i := range all {
+				all[i].hideMaintenance()
+			}
+		}
 		if oldclient.Lacks(ctx, inventory.FormatStaging) {
 			for _, d := range all {
 				d.warnOfDraft()
@@ -157,6 +163,18 @@ func redeployRoutes(s *server) {
 func (d Deployment) warnOfDraft() {
 	if s := d.Standing; s != nil && s.Unpromoted != "" {
 		s.Warnings = append(s.Warnings, "version "+s.Unpromoted+" is not promoted, and this luna is too old to try it: use the luna of a head")
+	}
+}
+
+// hideMaintenance makes a client that knows no maintenance skip such a node.
+func (d *Deployment) hideMaintenance() {
+	if d.State.Maintenance == "" {
+		return
+	}
+	d.Service = true
+	d.LocalBoot = false
+	if s := d.Standing; s != nil {
+		s.Warnings = append(s.Warnings, d.State.Name+": "+maintenance.Skipped(d.State.Maintenance)+", which this luna calls service mode")
 	}
 }
 

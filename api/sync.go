@@ -8,6 +8,7 @@ import (
 	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
@@ -81,11 +82,12 @@ func syncRoutes(s *server) {
 		if err != nil {
 			return Setups{}, err
 		}
+		nodes, leftOut := maintenance.LeaveOut(selection, nodes, maintenance.OfNode)
 		nodes, skipped := withoutNetboots(inv, nodes)
 		setups, err := nodesync.Collect(inv, nodes)
 		if err == nil {
 			addReceipts(inv, nodes, setups)
-			setups.Warnings = append(skipped, failedSettings(inv, nodes)...)
+			setups.Warnings = slices.Concat(leftOut, skipped, failedSettings(inv, nodes))
 		}
 		return setups, err
 	}

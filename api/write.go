@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/internal/node/reserved"
 	"github.com/clustervision/luna/internal/node/targets"
 	"github.com/clustervision/luna/internal/settings/erasure"
@@ -162,6 +163,7 @@ func preview(ctx context.Context, b Backend, c inventory.Command, dry bool) (r i
 	out.announce(reserved.Announce(now, then), dry)
 	out.announce(reserved.WaitForHeads(now, then, func() []string { return absentHeads(ctx, b) }), dry)
 	out.announce(targets.Warnings(c, now, then), dry)
+	out.announce(maintenance.Warnings(c, now, then), dry)
 	out.announce(erasure.Announce(now, then), dry)
 	return r, out, err
 }

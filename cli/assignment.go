@@ -38,7 +38,8 @@ func (ch *fieldChanges) assign(text string) error {
 		ch.inside("vars+")[name] = value // an empty value deletes the variable
 		return nil
 	}
-	if !ok || len(sign) > 1 {
+	isAddress := isAddressValue(value) && sign == "" && ch.object == "node"
+	if !ok || len(sign) > 1 || (isAddress && yieldsToInterface(field)) {
 		return ch.assignInside(fieldOfKey(ch.object, base), sign, value)
 	}
 	return ch.put(ch.fields, field, base, sign, value)
@@ -131,6 +132,25 @@ func (ch *fieldChanges) inside(field string) map[string]any {
 	return ch.fields[field].(map[string]any)
 }
 
+// isAddressValue reports whether a value is an IP address, or the first of a series.
+func isAddressValue(value string) bool {
+	_, err := netip.ParseAddr(strings.TrimSuffix(value, "+"))
+	return err == nil
+}
+
+// yieldsToInterface reports whether a field is newer than release 2.1.0, so that a site may have an interface with its name.
+func yieldsToInterface(f inventory.Field) bool { return f.Since >= inventory.FormatMaintenance }
+
+// reservedKeys returns the names of the fields that never stand for an interface.
+func reservedKeys(object string) (names []string) {
+	for _, f := range settableFields(object) {
+		if !yieldsToInterface(f) {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
 // addressLike matches a value that was meant as an IP address.
 var addressLike = lazyregexp.New(`^[0-9]+\.[0-9.]|^[0-9a-fA-F]*:[0-9a-fA-F]*:`)
 
@@ -138,18 +158,17 @@ var addressLike = lazyregexp.New(`^[0-9]+\.[0-9.]|^[0-9a-fA-F]*:[0-9a-fA-F]*:`)
 // unless the key begins with "interfaces." or "connected.".
 func (ch *fieldChanges) assignInside(key, sign, value string) error {
 	name := strings.TrimPrefix(strings.TrimPrefix(key, "interfaces."), "connected.")
-	_, err := netip.ParseAddr(strings.TrimSuffix(value, "+"))
-	isAddress := err == nil && sign == ""
+	isAddress := isAddressValue(value) && sign == ""
 	switch {
 	case ch.object == "node" && isAddress && addressAliases[name] != "":
 		ch.setAddress(name, value)
-	case name == key && len(spelling.Nearest(name, fieldNames(ch.object))) > 0:
+	case name == key && len(spelling.Nearest(name, reservedKeys(ch.object))) > 0:
 		return unknownKey(ch.object, name)
 	case ch.object == "node" && isAddress:
 		ch.setAddress(name, value)
 	case ch.object == "otherdev" && (isAddress || sign == "" && value == ""):
 		ch.inside("connected")[name] = ch.address(value)
-	case ch.object == "group" && (name != key || len(ownersOf(name)) == 0):
+	case ch.object == "group" && (name != key || len(ownersAmong(name, reservedKeys)) == 0):
 		return ch.assignInterface(name, sign, value)
 	case (ch.object == "node" || ch.object == "otherdev") && sign == "" && (addressLike.MatchString(value) || name == inventory.BootIF || name == inventory.BMC):
 		return inventory.Errorf(inventory.KindInvalid, ch.object, "", "%s: '%s' is not an IP address", name, value)
@@ -304,12 +323,14 @@ func taughtKeys(object string) (names []string) {
 }
 
 // ownersOf returns the types of objects that have a field.
-func ownersOf(key string) []string {
+func ownersOf(key string) []string { return ownersAmong(key, fieldNames) }
+
+func ownersAmong(key string, keysOf func(object string) []string) []string {
 	objects := []string{"cluster", "interface"}
 	for _, s := range inventory.Sections {
 		objects = append(objects, s.Object)
 	}
-	return slices.DeleteFunc(objects, func(object string) bool { return !slices.Contains(fieldNames(object), key) })
+	return slices.DeleteFunc(objects, func(object string) bool { return !slices.Contains(keysOf(object), key) })
 }
 
 // unknownKey returns the error for a key that an object does not have. The error names similar keys, and other objects with the key.

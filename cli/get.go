@@ -170,6 +170,10 @@ func objectsNamed(ctx context.Context, s *session, object string, keys []string)
 
 // valueAt returns the value of a key in the JSON of an object: a field, an interface, a field of an interface, or a connection.
 func valueAt(object string, fields map[string]any, key string) (any, bool) {
+	interfaces, _ := fields["interfaces"].(map[string]any)
+	if field, isField := findField(object, key); isField && yieldsToInterface(field) && interfaces[key] != nil {
+		return interfaces[key], true
+	}
 	if v, ok := fields[key]; ok || slices.Contains(fieldNames(object), key) {
 		return v, true
 	}

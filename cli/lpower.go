@@ -57,7 +57,8 @@ the same result share a line, printed at the end. The lines have these forms:
   NODE: cycle accepted     the BMC accepted the cycle, and the node is on, but
                            was never seen off
   NODE: Error ...          reason of a failure, on stderr
-If a selected node or group does not exist, no node is switched.
+If a selected node or group does not exist, no node is switched. on, reset and cycle
+skip a node in maintenance, unless NAME is only this node.
 
 Many nodes that start at the same time need much current: see --parallel. The timeout
 for each BMC is 20 seconds, or the time in --timeout. Without --timeout, status waits
@@ -151,6 +152,9 @@ func (p *power) run(ctx context.Context, s *session, selection string) error {
 	err := head.Power(ctx, selection, p.PowerRequest, func(e api.JobEvent) {
 		if len(e.Nodes) > 0 {
 			p.nodes = e.Nodes
+		}
+		if e.Message != "" {
+			s.warn("%s", e.Message)
 		}
 		if e.Power == nil {
 			return

@@ -30,6 +30,7 @@ STATES selects nodes by state, for example failed,stalled. These are the states:
   off       an administrator has switched the node off with lpower
   booted    installed, or started from its own disk, but no answer to pings yet
   up        the operating system answers pings
+Nodes in maintenance have none of these states here. The word maintenance selects them.
 `
 
 func nodeList(a *app) *cobra.Command {
@@ -89,7 +90,7 @@ type nodeListing struct {
 }
 
 func (l *nodeListing) run(ctx context.Context, s *session) error {
-	states := takeStates(s)
+	states := takeStates(ctx, s)
 	if l.knownHosts {
 		return printKnownHosts(ctx, s, l.group)
 	}
@@ -112,7 +113,7 @@ func (l *nodeListing) selected(ctx context.Context, s *session, states []string)
 	if l.long || l.outdated || states != nil {
 		known, err := s.States(ctx, s.name)
 		return slices.DeleteFunc(joinStates(all, known), func(n view.Node) bool {
-			hasOtherState := states != nil && !slices.Contains(states, n.State)
+			hasOtherState := states != nil && !slices.Contains(states, api.CountsAs(n.Details))
 			return hasOtherState || (l.outdated && !api.IsOutdated(n.Details))
 		}), err
 	}
@@ -129,6 +130,10 @@ func (l *nodeListing) table(nodes []view.Node) *view.Table {
 	slices.SortStableFunc(nodes, func(a, b view.Node) int {
 		return cmp.Or(inventory.Natural(a.Group, b.Group), inventory.Natural(a.Name, b.Name))
 	})
+	return view.WithMaintenance(l.plainTable(nodes), nodes)
+}
+
+func (l *nodeListing) plainTable(nodes []view.Node) *view.Table {
 	switch {
 	case l.long:
 		return view.LongNodeList(nodes, time.Now())
@@ -186,7 +191,7 @@ Nodes with the same state and reason share a row. luna boot follows booting node
 		Example:     "  luna node status\n  luna node status failed,stalled %compute",
 		Args:        cobra.ArbitraryArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			nodes, err := l.selected(ctx, s, takeStates(s))
+			nodes, err := l.selected(ctx, s, takeStates(ctx, s))
 			if err != nil {
 				return err
 			}
@@ -230,11 +235,18 @@ func listNodes(ctx context.Context, s *session, group string) ([]api.Node, error
 }
 
 // takeStates returns the states at the beginning of the arguments, and leaves the other arguments as NAME.
-func takeStates(s *session) (states []string) {
+func takeStates(ctx context.Context, s *session) (states []string) {
+	isName := func(word string) bool {
+		if word == api.NodeMaintenance { // a node with this name keeps it
+			_, err := s.NodesNamed(ctx, word)
+			return err == nil
+		}
+		return !slices.Contains(api.NodeStates, word)
+	}
 	args := s.cmd.Flags().Args()
 	for len(args) > 0 {
 		words := strings.Split(args[0], ",")
-		if slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(api.NodeStates, w) }) {
+		if slices.ContainsFunc(words, isName) {
 			break
 		}
 		states = append(states, words...)

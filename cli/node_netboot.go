@@ -78,12 +78,23 @@ func restartInto(ctx context.Context, s *session, entry, firmware string, timeou
 	if _, err := s.dry().NetbootOnce(ctx, s.name, entry); err != nil {
 		return err
 	}
+	selected, err := s.NodesNamed(ctx, s.name)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, n := range withoutMaintenance(s, selected) {
+		names = append(names, n.Name)
+	}
+	if names == nil {
+		return nil
+	}
+	nodes := inventory.CompressHostlist(names)
 	status := power{PowerRequest: api.PowerRequest{Do: string(bmc.Status), Timeout: timeout}, quiet: true}
-	if err := status.run(ctx, s, s.name); err != nil {
+	if err := status.run(ctx, s, nodes); err != nil {
 		s.note("nothing was changed. Leave these nodes out, or select the entry without --restart")
 		return err
 	}
-	nodes := inventory.CompressHostlist(status.nodes)
 	if err := s.done(s.NetbootOnce(ctx, nodes, entry)); err != nil {
 		return err
 	}
@@ -100,7 +111,6 @@ func restartInto(ctx context.Context, s *session, entry, firmware string, timeou
 		}
 		byOperation[string(do)] = append(byOperation[string(do)], name)
 	}
-	var err error
 	for _, do := range slices.Sorted(maps.Keys(byOperation)) {
 		start := power{PowerRequest: api.PowerRequest{Do: do, Timeout: timeout}}
 		err = cmp.Or(err, start.run(ctx, s, inventory.CompressHostlist(byOperation[do])))

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/internal/text/selection"
 	"github.com/clustervision/luna/inventory"
@@ -24,6 +26,7 @@ NAME selects nodes with these expressions, evaluated from left to right:
   10.30.0.7, 52:54:00:a1:b2:c3 the node with an IP address or a MAC address
   %GROUP, %rack[1-4]           all nodes of a group or of several groups
   @TAG                         all nodes with a tag
+  @maintenance                 all nodes in maintenance
   A,B or A B                   nodes in A or in B
   A,-B or 'A!B'                nodes in A, but not in B
   'A&B'                        nodes in A and in B
@@ -146,4 +149,13 @@ func ofOneObject(object string, fn func(context.Context, *session) error) func(c
 		}
 		return fn(ctx, s)
 	}
+}
+
+// withoutMaintenance returns the selected nodes on which the command works, and names the others.
+func withoutMaintenance(s *session, nodes []api.Node) []api.Node {
+	nodes, notes := maintenance.LeaveOut(s.name, nodes, func(n api.Node) (name, reason string) { return n.Name, n.Maintenance })
+	for _, text := range notes {
+		s.warn("%s", text)
+	}
+	return nodes
 }

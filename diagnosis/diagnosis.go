@@ -41,7 +41,9 @@ type Facts struct {
 func Explain(f Facts) []api.Finding {
 	s := newSite(f)
 	for _, n := range s.nodes {
-		s.explain(n)
+		if !n.InMaintenance() {
+			s.explain(n)
+		}
 	}
 	list := []api.Finding{}
 	for _, f := range s.findings {

@@ -54,7 +54,7 @@ func Notes(f Facts) (notes []api.Finding) {
 	byNeed := map[nodeconfig.Need][]string{}
 	for _, s := range f.States {
 		n, exists := f.Inventory.Node(s.Name)
-		isAsked := f.Selected == nil || isSelected[s.Name]
+		isAsked := (f.Selected == nil || isSelected[s.Name]) && s.Maintenance == ""
 		runs := s.State == api.NodeUp || nodestate.MayRun(s)
 		if exists && isAsked && runs && !s.Outdated {
 			need := settings.Need(n)
@@ -77,9 +77,25 @@ func Notes(f Facts) (notes []api.Finding) {
 			Evidence: changedSince(f, nodes[0]), Remedies: published(site.withErasures(advice, nodes)),
 		})
 	}
-	notes = slices.Concat(notes, site.oldAddressNotes(), site.failedChangeNotes(), cardNotes(f), netbootNotes(f), site.erasureNotes())
+	notes = slices.Concat(notes, maintenanceNotes(f), site.oldAddressNotes(), site.failedChangeNotes(), cardNotes(f), netbootNotes(f), site.erasureNotes())
 	for i := range notes {
 		notes[i].Code = cmp.Or(notes[i].Code, notes[i].Rule)
+	}
+	return notes
+}
+
+// maintenanceNotes says why the selected nodes in maintenance have no findings.
+func maintenanceNotes(f Facts) (notes []api.Finding) {
+	for _, s := range f.States {
+		if s.Maintenance == "" || !slices.Contains(f.Selected, s.Name) {
+			continue
+		}
+		state := strings.TrimSuffix(s.Name+" is "+s.State+": "+s.Reason, ": ")
+		notes = append(notes, api.Finding{
+			Rule: "maintenance", Note: true, Nodes: []string{s.Name}, Others: []string{}, State: api.NodeUp, Evidence: []string{state},
+			Problem: "is in maintenance", Cause: s.Maintenance,
+			Remedies: []api.Remedy{{Command: "luna node set " + s.Name + " maintenance=", Effect: "after the repair: return the node to service"}},
+		})
 	}
 	return notes
 }

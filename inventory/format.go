@@ -73,6 +73,7 @@ const (
 
 	FormatStaging         = 11 // staged osimages; a turn holds its version; the heads keep the versions that were proven last
 	FormatVersionContents = 11 // an image version has a comment and a list of its packages
+	FormatMaintenance     = 11 // a node can be in maintenance
 )
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.

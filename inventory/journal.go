@@ -77,3 +77,17 @@ func (inv *Inventory) NodesChangedSince(earlier *Inventory) (nodes []ID, ok bool
 	slices.Sort(nodes)
 	return slices.Compact(nodes), true
 }
+
+// ChangedNodes returns the existing nodes that may have changed between two states. After many changes, these are all nodes.
+func ChangedNodes(before, after *Inventory) (nodes []*Node) {
+	ids, areFew := after.NodesChangedSince(before)
+	if !areFew {
+		return slices.Collect(after.Nodes())
+	}
+	for _, id := range ids {
+		if n, exists := after.NodeByID(id); exists {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}

@@ -18,6 +18,7 @@ import (
 //	10.30.0.7           the node with an IP address or a MAC address, also that of its BMC
 //	%GROUP              nodes of a group, sorted by name; %rack[1-4] selects four groups
 //	@TAG                nodes with a tag, sorted by name
+//	@maintenance        also the nodes in maintenance
 //	A,B                 nodes in A or B
 //	A,-B  A!B           nodes in A, without the nodes in B
 //	A&B                 nodes in both A and B
@@ -32,7 +33,7 @@ func (inv *Inventory) SelectNodes(list string) ([]string, error) {
 }
 
 // SelectPresent is like [Inventory.SelectNodes], but returns only existing nodes. An unused tag and an empty result are
-// no errors.
+// no errors, and @maintenance is an ordinary tag.
 func SelectPresent(inv *Inventory, list string) ([]string, error) {
 	names, err := selectNames("node", list, inv, true)
 	return slices.DeleteFunc(names, func(name string) bool { return inv.Named(tNode, name) == nil }), err
@@ -164,7 +165,9 @@ func (m *matcher) termNames(text string, limit int) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(more) == 0 && sigil == '@' && !m.mayBeEmpty {
+		if sigil == '@' && of == maintenanceTag && !m.mayBeEmpty { // the files of nodes must not change with a maintenance
+			more = append(more, inv.inMaintenance()...)
+		} else if len(more) == 0 && sigil == '@' && !m.mayBeEmpty {
 			return nil, fmt.Errorf("no node has the tag '%s'", of)
 		}
 		if nodes = append(nodes, more...); len(nodes) > limit {
@@ -172,6 +175,18 @@ func (m *matcher) termNames(text string, limit int) ([]string, error) {
 		}
 	}
 	return nodes, nil
+}
+
+// maintenanceTag selects the nodes in maintenance. It is no error if there are none.
+const maintenanceTag = "maintenance"
+
+func (inv *Inventory) inMaintenance() (names []string) {
+	for n := range inv.Nodes() {
+		if n.InMaintenance() {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }
 
 // groupOrTag returns the names of the nodes in a group (sigil %) or with a tag (sigil @).

@@ -20,7 +20,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	clusterNodes       = describe("cluster_nodes", "Number of nodes in each state.", "state")
+	clusterNodes       = describe("cluster_nodes", "Number of nodes in each state. Nodes in maintenance count only for the state maintenance.", "state")
 	clusterNodeProblem = describe("cluster_node_problem", "1 for each node that failed, loops, stalled or is down, with the last reported stage. At most 100 nodes.", "node", "state", "stage")
 	clusterCopies      = describe("cluster_osimage_copies", "Number of live heads with the newest version of the osimage.", "osimage")
 	clusterVersions    = describe("cluster_osimage_versions", "Number of versions of the osimage. 0: the osimage is not built.", "osimage")
@@ -159,7 +159,7 @@ func (c collector) collectRaft(o output) {
 
 func (c collector) collectNodes(o output) {
 	counts, problems := c.status.LastNodes()
-	for _, state := range api.NodeStates {
+	for _, state := range api.CountedStates {
 		o.gauge(clusterNodes, float64(*counts.Counter(state)), state)
 	}
 	n := 0

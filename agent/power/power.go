@@ -13,6 +13,8 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/internal/formats/oldclient"
+	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
@@ -81,7 +83,12 @@ func (p *Controller) once(ctx context.Context, nodes string, r api.PowerRequest,
 			return inventory.NotFound("node", name)
 		}
 	}
-	progress(api.JobEvent{Phase: "power", Nodes: names})
+	first := api.JobEvent{Phase: "power", Nodes: names}
+	if forward && slices.Contains([]bmc.Op{bmc.On, bmc.Reset, bmc.Cycle}, op) {
+		first.Nodes, first.Message = withoutMaintenance(ctx, inv, nodes, names)
+	}
+	names = first.Nodes
+	progress(first)
 	// The networks are handled in turn, because Parallel limits the total number of operations.
 	byNetwork := map[netip.Prefix][]target{}
 	for _, name := range names {
@@ -107,6 +114,21 @@ func (p *Controller) once(ctx context.Context, nodes string, r api.PowerRequest,
 	}
 	progress(api.JobEvent{Phase: api.JobDone})
 	return nil
+}
+
+// withoutMaintenance returns the nodes of a selection that may start, and a message about the others.
+func withoutMaintenance(ctx context.Context, inv *inventory.Inventory, selection string, names []string) (_ []string, message string) {
+	names, notes := maintenance.LeaveOut(selection, names, func(name string) (_, reason string) {
+		n, _ := inv.Node(name)
+		return name, n.Maintenance
+	})
+	if notes == nil {
+		return names, ""
+	}
+	if oldclient.Lacks(ctx, inventory.FormatMaintenance) { // older clients print no message of an event
+		api.Stale(ctx, notes[0])
+	}
+	return names, notes[0]
 }
 
 // operation returns the operation of a valid request.

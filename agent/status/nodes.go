@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
@@ -81,6 +82,8 @@ type nodeReview struct {
 	counts   api.NodeCounts
 	service  []string
 	problems map[problemKey]*api.NodeProblem
+
+	maintenance maintenance.Reasons
 }
 
 // problemKey is the same for nodes with the same problem.
@@ -92,7 +95,7 @@ func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]ap
 
 // reviewSome reviews the nodes. The median speed of downloads comes from the compared nodes.
 func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]api.Progress, nodes, compared iter.Seq[*inventory.Node]) *nodeReview {
-	r := &nodeReview{states: []api.NodeState{}, service: []string{}, problems: map[problemKey]*api.NodeProblem{}}
+	r := &nodeReview{states: []api.NodeState{}, service: []string{}, problems: map[problemKey]*api.NodeProblem{}, maintenance: maintenance.Reasons{}}
 	downloads := make(map[string]nodestate.Progress, len(progress))
 	for node, p := range progress {
 		downloads[node] = nodestate.Progress(p)
@@ -109,7 +112,10 @@ func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]api
 func (r *nodeReview) review(n *inventory.Node, s *inventory.Status, state api.NodeState) {
 	r.states = append(r.states, state)
 	r.counts.Total++
-	*r.counts.Counter(state.State)++
+	*r.counts.Counter(api.CountsAs(state))++
+	if r.maintenance.Add(n.Name, n.Maintenance) {
+		return
+	}
 	if n.Service {
 		r.service = append(r.service, n.Name)
 	}

@@ -25,7 +25,9 @@ func withSettings(inv *inventory.Inventory, states []api.NodeState) []api.NodeSt
 func settingsOf(inv *inventory.Inventory, states []api.NodeState) (all []api.SettingsStatus) {
 	nodes := map[string][]string{}
 	for _, s := range withSettings(inv, states) {
-		nodes[s.Settings] = append(nodes[s.Settings], s.Name)
+		if s.Maintenance == "" {
+			nodes[s.Settings] = append(nodes[s.Settings], s.Name)
+		}
 	}
 	for _, need := range []string{api.SettingsRestart, api.SettingsReinstall, api.SettingsSync, api.SettingsUnknown, api.SettingsUnchecked} {
 		if nodes[need] != nil {

@@ -132,7 +132,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 	nodes, votes := reviewNodes(inv, now, r.Progress(ctx, nil)), m.Votes()
 	s := api.ClusterStatus{
 		Asked: m.Name, Format: inv.Format(), Heads: heads, Duties: dutiesOf(inv), Images: imagesOf(inv), Leader: m.Leader(),
-		Nodes: nodes.counts, Problems: nodes.list(), Service: nodes.service,
+		Nodes: nodes.counts, Problems: nodes.list(), Service: nodes.service, Maintenance: nodes.maintenance,
 		Voters: len(votes.All), Alive: len(votes.Fit), Quorum: len(votes.All)/2 + 1,
 	}
 	armed := erasure.Armed(inv)
@@ -185,6 +185,10 @@ func imagesOf(inv *inventory.Inventory) []api.ImageStatus {
 		for v := range inv.VersionsOf(o.ID) {
 			s.Outdated = append(s.Outdated, uses[v.ID].Outdated...)
 		}
+		s.Outdated = slices.DeleteFunc(s.Outdated, func(name string) bool {
+			n, _ := inv.Node(name)
+			return n.InMaintenance()
+		})
 		inventory.SortNames(s.Outdated)
 		if v, ok := inv.NewestVersion(o.ID); ok && inv.IsDraft(v, 0) {
 			s.Draft = v.ID

@@ -80,7 +80,8 @@ func fullPools(inv *inventory.Inventory) []finding.Warning {
 func failedRedeployments(inv *inventory.Inventory) []finding.Warning {
 	var names []string
 	for n := range inv.Nodes() {
-		if nodestate.IsRejected(inv, n) && !nodestate.StatusOf(inv, n).Off {
+		isInUse := !nodestate.StatusOf(inv, n).Off && !n.InMaintenance()
+		if isInUse && nodestate.IsRejected(inv, n) {
 			names = append(names, n.Name)
 		}
 	}

@@ -152,7 +152,7 @@ func (e *Explainer) machineEvents(ctx context.Context, q api.EventQuery) []api.E
 // withProblem returns the nodes whose state is a problem.
 func withProblem(states []api.NodeState) (nodes []string) {
 	for _, s := range states {
-		if !slices.Contains([]string{api.NodeUp, api.NodeOff, api.NodeBooting, api.NodeService, api.NodeNetboot}, s.State) {
+		if !slices.Contains([]string{api.NodeUp, api.NodeOff, api.NodeBooting, api.NodeService, api.NodeNetboot, api.NodeMaintenance}, api.CountsAs(s)) {
 			nodes = append(nodes, s.Name)
 		}
 	}
@@ -162,7 +162,7 @@ func withProblem(states []api.NodeState) (nodes []string) {
 // withCritical adds the nodes whose stored health is critical, up to maxAsked nodes in total.
 func withCritical(inv *inventory.Inventory, nodes []string) []string {
 	for n := range inv.Nodes() {
-		if len(nodes) < maxAsked && diagnosis.WasCritical(inv, n) && !slices.Contains(nodes, n.Name) {
+		if len(nodes) < maxAsked && !n.InMaintenance() && diagnosis.WasCritical(inv, n) && !slices.Contains(nodes, n.Name) {
 			nodes = append(nodes, n.Name)
 		}
 	}

@@ -85,10 +85,12 @@ func squash(title string) string {
 }
 
 // tableFields returns the columns that are fields of a node. All further columns are interfaces.
-func tableFields() []string {
+// A field that is newer than release 2.1.0 leaves its name to an interface.
+func tableFields(interfaces []string) []string {
 	names := []string{"name"}
 	for _, f := range inventory.FieldsOf("node") {
-		if f.Kind() != "object" {
+		isInterface := f.Since >= inventory.FormatMaintenance && slices.Contains(interfaces, f.Name)
+		if f.Kind() != "object" && !isInterface {
 			names = append(names, f.Name)
 		}
 	}
@@ -241,7 +243,7 @@ func (c choice) names(title string) bool {
 
 // parseChoices reads the values of the option --column.
 func (o *TableOptions) parseChoices() error {
-	o.fields, o.choices = tableFields(), nil
+	o.fields, o.choices = tableFields(o.Interfaces), nil
 	for _, text := range o.Columns {
 		at := strings.LastIndexByte(text, '=')
 		if at < 1 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -34,17 +35,17 @@ type Saver struct {
 
 // Suspend shuts the nodes down, and never cuts the power.
 func (s Saver) Suspend(ctx context.Context, names []string) error {
-	known, err := s.known(ctx, names)
+	known, skipped, err := s.known(ctx, names)
 	if err != nil {
 		return err
 	}
 	off := s.do(ctx, known, api.PowerRequest{Do: "shutdown"})
-	return missing(names, off, "suspended")
+	return missing(except(names, skipped), off, "suspended")
 }
 
 // Resume starts the nodes. Slurm accepts only a boot that begins after its request, so a node that is on has to restart.
 func (s Saver) Resume(ctx context.Context, names []string) error {
-	known, err := s.known(ctx, names)
+	known, skipped, err := s.known(ctx, names)
 	if err != nil {
 		return err
 	}
@@ -54,7 +55,7 @@ func (s Saver) Resume(ctx context.Context, names []string) error {
 	slow.Go(func() { restarted = s.restart(ctx, except(known, off)) })
 	started := s.do(ctx, off, api.PowerRequest{Do: "on"})
 	slow.Wait()
-	return missing(names, slices.Concat(started, restarted), "resumed")
+	return missing(except(names, skipped), slices.Concat(started, restarted), "resumed")
 }
 
 // restart switches the nodes off and on, and returns the successful nodes.
@@ -86,21 +87,25 @@ func (s Saver) awaited(ctx context.Context, names []string) []string {
 	return awaited
 }
 
-// known returns the names that Luna has, because a head refuses a whole request with an unknown name.
-func (s Saver) known(ctx context.Context, names []string) ([]string, error) {
+// known returns the names that Luna has, because a head refuses a whole request with an unknown name. It skips nodes in maintenance.
+func (s Saver) known(ctx context.Context, names []string) (known, skipped []string, _ error) {
 	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	states, err := s.Head.States(limited, "")
 	if err != nil {
-		return nil, fmt.Errorf("%s: not switched: %w", inventory.CompressHostlist(names), err)
+		return nil, nil, fmt.Errorf("%s: not switched: %w", inventory.CompressHostlist(names), err)
 	}
 	var all []string
 	for _, state := range states {
 		all = append(all, state.Name)
+		if state.Maintenance != "" && slices.Contains(names, state.Name) {
+			skipped = append(skipped, state.Name)
+			s.tell([]string{state.Name}, maintenance.Skipped(state.Maintenance))
+		}
 	}
 	unknown := except(names, all)
 	s.tell(unknown, "Luna has no such node: add the name to SuspendExcNodes in slurm.conf")
-	return except(names, unknown), nil
+	return except(names, slices.Concat(unknown, skipped)), skipped, nil
 }
 
 func (s Saver) areOff(ctx context.Context, names []string) (off []string) {

@@ -101,6 +101,18 @@ func nodeRow(n Node) []any {
 	return []any{n.Name, n.State, n.Group, n.OSImage, boot[0], n.MAC}
 }
 
+// WithMaintenance adds the reasons of maintenance to a plain list of nodes, if one of the nodes has a reason.
+func WithMaintenance(t *Table, nodes []Node) *Table {
+	if !slices.ContainsFunc(nodes, Node.InMaintenance) {
+		return t
+	}
+	t.Header = slices.Concat(t.Header, []string{"Maintenance"})
+	for i, n := range nodes {
+		t.rows[i] = append(t.rows[i], n.Maintenance)
+	}
+	return t
+}
+
 // NodeList returns the plain form of luna node list.
 var NodeList = List(nodeHeader, nodeRow)
 

@@ -86,7 +86,7 @@ func sinceText(s api.NodeState, now time.Time) string {
 // CountsText returns the number of nodes in each state.
 func CountsText(c api.NodeCounts) string {
 	var list []string
-	for _, state := range api.NodeStates {
+	for _, state := range api.CountedStates {
 		if n := *c.Counter(state); n > 0 {
 			list = append(list, fmt.Sprintf("%d %s", n, state))
 		}
@@ -104,7 +104,7 @@ func nodesText(n int) string { return plural.Count(n, "node", "nodes") }
 func countStates(states []api.NodeState) api.NodeCounts {
 	c := api.NodeCounts{Total: len(states)}
 	for _, s := range states {
-		if n := c.Counter(s.State); n != nil { // nil: a newer head
+		if n := c.Counter(api.CountsAs(s)); n != nil { // nil: a newer head
 			*n++
 		}
 	}
@@ -124,6 +124,10 @@ func groupStates(states []api.NodeState) []*stateGroup {
 	byKey := map[[5]string]*stateGroup{}
 	for _, s := range states {
 		key := [5]string{s.State, api.Pattern(s.Reason), 4: s.Netboot + " " + s.NextNetboot}
+		if s.Maintenance != "" {
+			s.State, s.Reason = api.NodeMaintenance, s.Maintenance+" ("+s.State+")"
+			key = [5]string{s.State, s.Reason}
+		}
 		switch s.State {
 		case api.NodeUp, api.NodeBooted:
 			key[2] = s.Version + s.Wanted + s.Settings
@@ -148,7 +152,7 @@ func groupStates(states []api.NodeState) []*stateGroup {
 }
 
 func compareStates(a, b string) int {
-	return cmp.Compare(slices.Index(api.NodeStates, a), slices.Index(api.NodeStates, b))
+	return cmp.Compare(slices.Index(api.CountedStates, a), slices.Index(api.CountedStates, b))
 }
 
 // text returns the stage or the image version of the nodes, and the reason of the state.
@@ -209,13 +213,17 @@ var groupWidths = []int{9, 6, 22, 9}
 
 // groups prints a row for each group.
 func (s *Screen) groups(groups []*stateGroup, now time.Time) {
-	s.row(groupWidths, "State", "Count", "Nodes", "Since", "Reason")
+	widths := slices.Clone(groupWidths)
+	for _, g := range groups {
+		widths[0] = max(widths[0], len(g.State)+1)
+	}
+	s.row(widths, "State", "Count", "Nodes", "Since", "Reason")
 	for _, g := range groups {
 		text, names := g.text(), SomeNodes(g.names)
 		if s.short {
 			text, names = shorten(text, s.width-46), shorten(names, groupWidths[2]-1) // 46: width of the columns before the text
 		}
-		s.row(groupWidths, g.State, fmt.Sprint(len(g.names)), names, sinceText(g.NodeState, now), text)
+		s.row(widths, g.State, fmt.Sprint(len(g.names)), names, sinceText(g.NodeState, now), text)
 	}
 }
 
@@ -244,7 +252,7 @@ func (s *Screen) NodeStates(states []api.NodeState, now time.Time) {
 	s.line("")
 	s.line("Only some states: luna node status failed,stalled")
 	s.line("One row per node: luna node list")
-	if first := groups[0]; slices.Index(api.NodeStates, first.State) <= slices.Index(api.NodeStates, api.NodeDown) {
+	if first := groups[0]; compareStates(first.State, api.NodeDown) <= 0 {
 		s.line("Details:          luna node show %s", first.names[0])
 	}
 }

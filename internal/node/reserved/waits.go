@@ -45,9 +45,10 @@ func Waits(inv *inventory.Inventory) (warnings []finding.Warning) {
 	var replaced, exchanged []Wait
 	for n := range inv.Nodes() {
 		switch w, waits := WaitOf(inv, n); {
-		case waits && w.Other == nil:
+		case !waits, n.InMaintenance():
+		case w.Other == nil:
 			replaced = append(replaced, w)
-		case waits:
+		default:
 			exchanged = append(exchanged, w)
 		}
 	}

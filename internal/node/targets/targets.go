@@ -21,7 +21,7 @@ func Warnings(c inventory.Command, before, after *inventory.Inventory) []string 
 			ch.compare(was, nil, g, nil)
 		}
 	}
-	for _, n := range changedNodes(before, after) {
+	for _, n := range inventory.ChangedNodes(before, after) {
 		ch.compareNode(n)
 	}
 	warnings := append(endedRollbacks(before, after), untriedStarts(before, after)...)
@@ -29,19 +29,6 @@ func Warnings(c inventory.Command, before, after *inventory.Inventory) []string 
 		warnings = append(warnings, ch.subjects[text].String()+" "+text)
 	}
 	return warnings
-}
-
-func changedNodes(before, after *inventory.Inventory) (nodes []*inventory.Node) {
-	ids, areFew := after.NodesChangedSince(before)
-	if !areFew {
-		return slices.Collect(after.Nodes())
-	}
-	for _, id := range ids {
-		if n, exists := after.NodeByID(id); exists {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
 }
 
 // change compares the target versions before and after a command.
