@@ -47,7 +47,8 @@ type Canary struct {
 	Name    string    `json:"name"`           // for messages about a deleted node
 	Rollout string    `json:"rollout"`        // that has selected the node
 	Since   time.Time `json:"since,omitzero"` // last turn with the system
-	// Minor reports that the healthy return of another node counts more. The node only tries kexec, or was in a batch without a canary.
+	// Minor reports that the healthy return of another node counts more. The node only tries kexec, was in a batch without a canary,
+	// is unwell, or has failed with a proven system.
 	Minor   bool    `json:"minor,omitempty"`
 	Failure Failure `json:"failure,omitzero"`
 }
@@ -94,6 +95,8 @@ type Attempt struct {
 	Kexec    bool      `json:"kexec,omitempty"`   // the restart may use kexec
 	// Holds reports that the node boots the version of the turn, whatever is built meanwhile. It ends with the turn or with its rollout.
 	Holds bool `json:"holds,omitempty" since:"11"`
+	// Unwell reports that the node was broken or in maintenance before the turn, and that no change had damaged it.
+	Unwell bool `json:"unwell,omitempty" since:"11"`
 
 	Began   time.Time `json:"began,omitzero" since:"10"`     // start of the turn
 	Change  string    `json:"change,omitempty" since:"10"`   // what the turn changes besides the version

@@ -14,17 +14,7 @@ import (
 
 // advise adds the probable causes to the results of the failed nodes, and returns the commands for a rollback.
 func (r *rollout) advise(ctx context.Context) []string {
-	failed := r.in(Failed)
-	if failed != nil {
-		all, _ := r.cluster.Deployments(ctx, hostlist(failed), false, r.aim) // without an answer, the advice uses what the rollout knew before
-		for _, d := range all {
-			if n := r.byName[d.State.Name]; n != nil && d.Standing != nil {
-				n.afterwards = *d.Standing
-				n.rollback = d.Rollback
-				n.isInstalled = d.Installed
-			}
-		}
-	}
+	r.readFailures(ctx, r.in(Failed))
 	var blamed []*node
 	for _, n := range r.nodes {
 		if n.State == Failed && n.afterwards.Draft {
@@ -40,6 +30,21 @@ func (r *rollout) advise(ctx context.Context) []string {
 	return r.rollback(blamed)
 }
 
+// readFailures asks what the heads conclude from the failures of nodes. Without an answer, the nodes keep what the rollout knew before.
+func (r *rollout) readFailures(ctx context.Context, failed []*node) {
+	if failed == nil {
+		return
+	}
+	all, _ := r.cluster.Deployments(ctx, hostlist(failed), false, r.aim)
+	for _, d := range all {
+		if n := r.byName[d.State.Name]; n != nil && d.Standing != nil {
+			n.afterwards = *d.Standing
+			n.rollback = d.Rollback
+			n.isInstalled = d.Installed
+		}
+	}
+}
+
 func (n *node) wayOutOfDraft() string {
 	command := "`luna node redeploy " + n.Node + " --promoted`"
 	if n.isInstalled {
@@ -50,6 +55,9 @@ func (n *node) wayOutOfDraft() string {
 
 // blamesVersion reports whether the wanted version is the probable cause of a failure.
 func (r *rollout) blamesVersion(n *node) bool {
+	if n.afterwards.Excused {
+		return false
+	}
 	switch inventory.Suspect(n.afterwards.Suspect) {
 	case inventory.SuspectVersion, inventory.SuspectVersionInGroup:
 		return true
@@ -72,24 +80,25 @@ func (r *rollout) blamesVersion(n *node) bool {
 
 // causeOf returns a note about a failure that a rollback would not correct, or "".
 func causeOf(n *node) string {
-	others := "other nodes run this version"
-	if n.afterwards.Others > 0 {
-		others = plural.Count(n.afterwards.Others, "other node runs this version", others)
-	}
-	goOn := "--max-failures lets the command continue"
-	if n.Canary || n.action == test {
-		goOn = "To continue, leave the node out of the selection"
-	}
-	if n.Canary {
-		goOn += ", and add --overrule"
-	}
+	setAside := "Until it is repaired, `luna node set " + n.Node + " maintenance=broken` leaves it out"
+	others := plural.Count(n.afterwards.Others, "other node runs this version", "other nodes run this version")
 	switch suspect := inventory.Suspect(n.afterwards.Suspect); {
 	case suspect == inventory.SuspectSettings:
 		return "the version has worked before, so suspect the changed settings. Every node that boots gets them until you correct them"
+	case n.api.State.Maintenance != "":
+		return ""
 	case suspect == inventory.SuspectMachine && n.failure != noBoot && n.afterwards.Others > 0:
-		return others + ", so suspect the machine. " + goOn
+		return others + ", so suspect the machine. " + setAside
+	case suspect == inventory.SuspectMachine:
+		return "suspect the machine. " + setAside
+	case !n.afterwards.Excused:
+		return ""
 	}
-	return ""
+	note := "the node was not healthy before, so its failure does not count against the change. " + setAside
+	if n.From == n.To && !n.afterwards.Proven && n.rollback != "" {
+		note += ". If other nodes with this version have the same fault, run `" + n.rollback + "`"
+	}
+	return note
 }
 
 // rollback returns the commands that take back the versions of some nodes, and redeploy the nodes that have got these versions.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 )
@@ -20,8 +21,8 @@ const (
 	test                  // of a current node, without a turn
 )
 
-// classify decides about the pending nodes. The results are the nodes that need a turn, in their order, and the current nodes
-// that need a test first.
+// classify decides about the pending nodes. The results are the nodes that need a turn, in their order, or else the current
+// nodes that need a test. The tests of unwell nodes come last.
 func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tested []*node) {
 	var nodes []*node
 	for _, d := range all {
@@ -48,7 +49,10 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 			open = append(open, n)
 		}
 	}
-	slices.SortStableFunc(open, func(a, b *node) int { return cmp.Compare(rank(a.api), rank(b.api)) })
+	slices.SortStableFunc(open, func(a, b *node) int { return cmp.Compare(a.rank(), b.rank()) })
+	if first := only(tested, func(n *node) bool { return !n.isUnwell }); first != nil || open != nil {
+		tested = first
+	}
 	return open, tested
 }
 
@@ -74,6 +78,8 @@ func (r *rollout) decide(n *node) (state, reason string) {
 	history := d.Standing.State()
 	hasWanted := d.Wanted != "" && d.Wanted == cmp.Or(d.State.Version, d.Standing.Restored)
 	switch {
+	case d.State.Maintenance != "" && !r.namesOne:
+		return Skipped, maintenance.Skipped(d.State.Maintenance)
 	case d.Netboot != "":
 		return Skipped, bootsEntry + d.Netboot
 	case d.Service && !d.LocalBoot:
@@ -174,6 +180,7 @@ func (r *rollout) planTest(ctx context.Context, n *node, peers *peers) {
 	health := n.neededHealth(ctx, peers)
 	lack, _ := health.Lack(n.api.State, n.access.hasSSH())
 	looksWell := lack == "" && (n.access.hasLogin || !health.Login)
+	n.isUnwell = s.Excused || n.wasOverruled || (!looksWell && s.Failure == "" && !s.Damaged)
 	if !r.DryRun {
 		if !looksWell || r.Check != "" || s.Failure != "" {
 			n.State = Pending
@@ -216,17 +223,18 @@ func mayRetry(d api.Deployment) bool {
 	return history == canary.Retryable || (history.IsOpen() && !d.LocalBoot)
 }
 
-// rank sorts the nodes for their turns. A node that has begun its wanted version, or that an earlier rollout has damaged, is the
-// best canary: the node has nothing to lose. Nodes with other problems are the worst canaries.
-func rank(d api.Deployment) int {
-	s := d.State
-	isStuck := nodestate.IsTrying(s, d.Wanted) && !nodestate.MayRun(s)
+// rank sorts the nodes for their turns. A node that a change has damaged is the best canary, because it has nothing to lose. The heads
+// keep unwell nodes back in any case.
+func (n *node) rank() int {
+	s := n.api.State
 	switch {
-	case s.State == api.NodeBooting, isStuck, d.Standing.Damaged:
+	case n.api.Standing.Damaged, n.api.Standing.State().IsOpen():
 		return 0
-	case !nodestate.MayRun(s), s.Incomplete != "", d.Standing.Failure != "":
+	case n.api.Standing.Failure != "", n.wasOverruled:
+		return 4
+	case !nodestate.MayRun(s), s.Incomplete != "":
 		return 3
-	case s.Version == d.Wanted:
+	case s.Version == n.api.Wanted:
 		return 1
 	}
 	return 2

@@ -137,12 +137,14 @@ var stories = map[string]func(w *world){
 		w.expect("n[2-3]", with(""), "", "failed .*SSH server.* failed .*")
 	},
 	"a lockout of all nodes is no missing key": func(w *world) {
+		w.advice = "luna osimage rollback compute"
 		w.expectCanaries("*", with("force"), "n1")
 		w.pack("login")
 		w.powerOn(w.hosts...)
 		w.expect("n[2-3]", with(""), "", "failed .*can no longer log in.* failed .*; the current nodes n.2-3. have failed")
-		w.expectText("With --force, a canary tries it")
-		w.expect("*", with("force"), "n1 reset", n1Fails)
+		w.expectText("If it is at fault, roll it back")
+		w.expect("*", with("force"), "n1 reset", "failed .* pending pending; n1 failed, and the limit of failures is 0")
+		w.expectText("If other nodes with this version have the same fault, run `" + w.advice)
 	},
 	"a reset by hand does not prove a kexec": func(w *world) {
 		w.pack("kexec")
@@ -193,11 +195,12 @@ var stories = map[string]func(w *world){
 		w.hosts[2].isDefective = true
 		w.pack("")
 		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed redeployed failed .*the limit of failures is 0")
-		w.expectText("^2 other nodes run this version, so suspect the machine. --max-failures")
+		w.expectText("^2 other nodes run this version, so suspect the machine.*maintenance=")
 		w.pack("")
 		w.powerOn(w.hosts[:2]...)
-		w.expect("*", with(""), "n3 reset", "current current failed .*the canary n3 has failed")
-		w.expectText("^2 other nodes run this version, so suspect the machine.*--overrule")
+		w.expect("*", with(""), "n3 reset", "current current failed .*the limit of failures is 0")
+		w.expectText("^2 other nodes run this version, so suspect the machine")
+		w.expectCanaries("n[1-2]", with("force"), "n1")
 	},
 	"Ctrl-C does not forget a failing check": func(w *world) {
 		w.pack("check")
@@ -308,7 +311,7 @@ var stories = map[string]func(w *world){
 		w.pack("sshd")
 		w.powerOn(w.hosts[0])
 		w.expect("n1", with(""), "", "failed .*")
-		w.expect("*", with("force"), "n1 reset", n1Fails)
+		w.expect("*", with("force"), "n2 reset", "pending failed .* pending; the canary n2 has failed")
 	},
 	"a node with an old problem proves nothing for the others": func(w *world) {
 		w.setFile("template")
@@ -409,12 +412,11 @@ var stories = map[string]func(w *world){
 		p.redeploy(ctx, "*", with("kexec"))
 		w.expect("*", with("kexec"), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
 	},
-	"a canary that was already booting keeps its place": func(w *world) {
+	"a node that is already booting is no canary": func(w *world) {
 		w.pack("sshd")
 		w.locked(func() { w.boot(w.hosts[0], "crash") })
 		time.Sleep(10 * time.Second)
-		w.setFile("good and unrelated")
-		w.expect("*", with(""), "n1 reset", n1Fails)
+		w.expect("*", with(""), "n2 reset", "pending failed .* pending; the canary n2 has failed")
 	},
 	"a guard forbids restarts": func(w *world) {
 		o := with("force kexec")

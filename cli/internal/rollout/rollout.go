@@ -17,6 +17,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
@@ -32,7 +33,7 @@ const (
 type Options struct {
 	Canaries    int           // for each version
 	Batch       int           // 0: all nodes at once
-	MaxFailures int           // failed nodes after which the rollout continues. A failed canary always stops it
+	MaxFailures int           // failed nodes after which the rollout continues. A failed change always stops it
 	Timeout     time.Duration // for each boot of a node; 0: no timeout
 	Kexec       bool
 	Force       bool   // also restart nodes that are current, are off, have never booted, or boot from their disk
@@ -87,6 +88,7 @@ type rollout struct {
 	progress  func(string)
 	nodes     []*node
 	byName    map[string]*node
+	namesOne  bool // a person has named a single node, which may then be in maintenance
 	batches   int
 	isPatient bool    // the rollout has waited for a head
 	missed    []*node // canaries in a row that could not be restarted
@@ -110,6 +112,9 @@ type node struct {
 	mustRestart bool   // although the node is current or booting
 	isRetried   bool   // the node is a canary that has had its second turn
 
+	isUnwell     bool // a current node looks broken, and no change is known to be the cause
+	wasOverruled bool // --overrule has deleted a failure of the node
+
 	// After a failure:
 	failure     failureKind
 	afterwards  canary.Standing
@@ -121,6 +126,7 @@ type node struct {
 // results so far. The nodes that have restarted then continue their boots.
 func Run(ctx context.Context, c Cluster, selection string, o Options, progress func(string)) (Report, error) {
 	r := &rollout{Options: o, id: rand.Text(), cluster: c, progress: progress, byName: map[string]*node{}}
+	r.namesOne = maintenance.NamesOne(selection) && o.Guard == nil
 	stopped := ""
 	err := r.begin(ctx, selection)
 	for err == nil && stopped == "" && len(r.in(Pending)) > 0 {
@@ -155,6 +161,7 @@ func (r *rollout) begin(ctx context.Context, selection string) error {
 	}
 	for _, d := range all {
 		n := &node{Result: Result{Node: d.State.Name, State: Pending, From: d.State.Version}}
+		n.wasOverruled = r.Overrule && d.Standing != nil && d.Standing.Failure != ""
 		r.nodes = append(r.nodes, n)
 		r.byName[n.Node] = n
 	}
@@ -233,6 +240,7 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 	if batch != nil {
 		err = r.run(ctx, batch)
 	}
+	r.readFailures(ctx, only(batch, func(n *node) bool { return n.State == Failed && n.Canary }))
 	return r.review(batch), err
 }
 
@@ -281,11 +289,11 @@ const maxMissed = 10
 
 // review returns the reason to stop after a batch, or "".
 func (r *rollout) review(batch []*node) string {
-	failed := r.in(Failed)
-	if tested := only(failed, func(n *node) bool { return n.action == test }); tested != nil {
+	if tested := r.failedTests(); tested != nil {
 		return haveFailed(tested, "the current node", "the current nodes")
 	}
-	if canaries := only(failed, func(n *node) bool { return n.Canary }); canaries != nil {
+	failed := only(r.in(Failed), func(n *node) bool { return n.action != test })
+	if canaries := only(failed, func(n *node) bool { return n.Canary && !n.afterwards.Excused }); canaries != nil {
 		return haveFailed(canaries, "the canary", "the canaries")
 	}
 	if len(failed) > r.MaxFailures {
@@ -299,6 +307,18 @@ func (r *rollout) review(batch []*node) string {
 		return "the canaries " + hostlist(r.missed) + " could not be restarted"
 	}
 	return ""
+}
+
+// failedTests returns the current nodes that have failed their test, if the rollout ends with that. The other nodes go on, unless the
+// change or the test itself may be at fault.
+func (r *rollout) failedTests() []*node {
+	failed := only(r.in(Failed), func(n *node) bool { return n.action == test })
+	hasAnyPassed := r.in(Current) != nil || r.in(Redeployed) != nil
+	isDoubt := func(n *node) bool { return n.api.Standing.Damaged || (!n.isUnwell && !hasAnyPassed) }
+	if r.in(Pending) != nil && !slices.ContainsFunc(failed, isDoubt) {
+		return nil
+	}
+	return failed
 }
 
 func haveFailed(nodes []*node, one, many string) string {

@@ -262,7 +262,7 @@ func (t *turn) test(ctx context.Context) {
 		t.State = Failed
 		t.Reason = notRestarted + lack.reason
 		if !standing.Proven && standing.Failure == "" {
-			t.Notes = append(t.Notes, "no canary has tried this version, so other nodes still boot it. With --force, a canary tries it")
+			t.Notes = append(t.Notes, "no canary has tried this version, so other nodes still boot it. If it is at fault, roll it back")
 		}
 		if lack.kind == final && !standing.Exact {
 			t.Notes = append(t.Notes, "the settings have changed since this boot: --force restarts the node, and --overrule accepts it after a sync")

@@ -76,6 +76,7 @@ type host struct {
 	noPings, noBMC, isDead bool
 	isDefective            bool // the machine hangs at the start of each system
 	isOff                  bool
+	refusal                string // of the installer, because of the disks
 
 	boots   int
 	granted int      // world.changes at the last turn
@@ -548,6 +549,9 @@ func (w *world) boot(h *host, method string) {
 		if h.has("script") {
 			s.Stage = "install.postscript"
 			s.Failed = true
+		}
+		if h.refusal != "" {
+			s.Stage, s.Failed, s.Message = "install.disks", true, h.refusal
 		}
 		if !s.Failed {
 			n, _ := w.machine.View().Node(h.name)

@@ -30,6 +30,7 @@ type decision struct {
 
 // admit answers the wishes of a request.
 func (l *Ledger) admit(r TurnRequest) Turns {
+	r.Wishes = l.dueWishes(r)
 	// A node goes back to the last good version only if no canary can try the failed version again, which may still pass.
 	for _, goesBack := range []bool{false, true} {
 		for v := repeatAnswer; v < refuse; v++ {
@@ -94,7 +95,11 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	case f.Local && !resumes: // a boot from the disk tries nothing
 		return decision{verdict: inBatch}
 	}
-	obstacles := l.obstacles(l.blockers(f), r)
+	blockers := l.blockers(f)
+	if !l.isUnwell(w, f) {
+		blockers = slices.DeleteFunc(blockers, l.isUnwellCanary)
+	}
+	obstacles := l.obstacles(blockers, r)
 	isOwn := func(o TurnObstacle) bool { return o.Node == w.Node }
 	own := slices.IndexFunc(obstacles, isOwn)
 	trial := l.trial(f.Wanted)
@@ -170,7 +175,7 @@ func covers(t inventory.Trial, h nodestate.Health, r TurnRequest) bool {
 func (l *Ledger) hasRoom(t inventory.Trial, node inventory.ID, canaries int) bool {
 	others := 0
 	for _, c := range t.Canaries {
-		if c.Minor || l.isDead(c) {
+		if c.Minor || l.isExcused(c) {
 			continue
 		}
 		if c.Node == node {
@@ -194,7 +199,7 @@ func (l *Ledger) decideKexec(r TurnRequest, w TurnWish, t inventory.Trial, noKex
 		if IsBusy(l.attempt(c.Node), l.Now) {
 			return decision{verdict: refuse, obstacles: []TurnObstacle{{Node: nameOf(l.inv, c), Wait: true}}}
 		}
-		if c.Failure.Reason == "" {
+		if c.Failure.Reason == "" && !l.isExcused(c) {
 			return decision{verdict: inBatch, noKexec: "the kexec of the canary " + nameOf(l.inv, c) + " has no result"}
 		}
 	}
@@ -234,7 +239,7 @@ func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 		a = l.newAttempt(a, r, w, f, d)
 	}
 	if d.verdict == asCanary {
-		l.enter(a.System, inventory.Canary{Node: f.ID, Name: w.Node, Rollout: r.Rollout, Since: l.Now, Minor: d.onlyKexec})
+		l.enter(a.System, inventory.Canary{Node: f.ID, Name: w.Node, Rollout: r.Rollout, Since: l.Now, Minor: d.onlyKexec || a.Unwell})
 	}
 	a.Rollout = r.Rollout
 	if d.verdict == repeatAnswer {
@@ -267,14 +272,12 @@ func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f
 	a := inventory.Attempt{
 		Node: f.ID, Revision: last.Revision, Healthy: last.Healthy, Keys: last.Keys, Failure: last.Failure,
 		Began: l.Now, Reported: f.State.Reported, From: cmp.Or(f.State.Version, f.Restored), Restart: w.Restart, Change: f.Change,
-		SSH: h.SSH, Login: h.Login, Problems: h.Problems,
+		SSH: h.SSH, Login: h.Login, Problems: h.Problems, Unwell: l.isUnwell(w, f),
 	}
 	if w.Login {
 		a.Keys = r.Keys
 	}
-	runs := w.SSH || nodestate.MayRun(f.State)
-	lacksAccess := (h.SSH && !w.SSH) || (h.Login && !w.Login)
-	a.WasWell = runs && !lacksAccess && !storedState(last).MayBeBroken()
+	a.WasWell = !l.isBroken(w, f) && !storedState(last).MayBeBroken()
 	if !f.Local {
 		a.System = f.Wanted
 		a.Kexec = r.Kexec && w.Restart && d.noKexec == ""

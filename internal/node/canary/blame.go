@@ -28,29 +28,44 @@ func (l *Ledger) recordFailure(a inventory.Attempt, f Facts, r TurnRequest, resu
 	}
 	a.Failure.NoBoot = isOwnBoot(a, result) && !hasReported(a, f) && !result.Kexec
 	wasCanary := canaryIn(l.trial(a.System), f.ID) != nil
-	if a.Failure.System != a.System {
+	condemnsNothing := a.Unwell || f.Refuses
+	if condemnsNothing || a.Failure.System != a.System {
 		l.release(a)
 	}
 	if a.Failure.System == (inventory.System{}) {
 		return a
 	}
-	a.Failure.Suspect = l.suspect(a, f, r, result)
+	isProven := l.hasGroupProven(a, f, r)
+	suspect := l.suspect(a, f, r, result)
+	if !condemnsNothing || suspect == inventory.SuspectMachine {
+		a.Failure.Suspect = suspect
+	}
+	if condemnsNothing {
+		return a
+	}
 	if a.Failure.Suspect == inventory.SuspectSettings {
 		a.Failure.Changes = l.nameChanges(f, earlierChanges)
 	}
 	t := l.editTrial(a.Failure.System)
-	if c := canaryIn(*t, a.Node); c != nil {
+	switch c := canaryIn(*t, a.Node); {
+	case c != nil:
 		c.Failure = afterRetry(*c, a)
+		c.Minor = c.Minor || isProven
+	case t.Returned && (!a.WasWell || a.Failure.NoBoot): // the machine has not even tried the proven system, or was damaged before
 		return a
+	default:
+		addFailed(t, inventory.Canary{Node: a.Node, Name: result.Node, Rollout: a.Rollout, Since: a.Began, Minor: !wasCanary || t.Returned, Failure: a.Failure})
 	}
-	if t.Returned && (!a.WasWell || a.Failure.NoBoot) { // the machine has not even tried the proven system, or was broken before
-		return a
-	}
-	addFailed(t, inventory.Canary{Node: a.Node, Name: result.Node, Rollout: a.Rollout, Since: a.Began, Minor: !wasCanary || t.Returned, Failure: a.Failure})
 	if t.Returned && l.hasLostTrust(a.Failure.System) {
 		l.endTrust(a, f)
 	}
 	return a
+}
+
+// hasGroupProven reports whether other nodes have passed all tests of a failed node with its system. A draft is proven only for the
+// groups whose canaries have promoted it.
+func (l *Ledger) hasGroupProven(a inventory.Attempt, f Facts, r TurnRequest) bool {
+	return covers(l.trial(a.Failure.System), healthOf(a), r) && !l.isDraft(f)
 }
 
 // failedSystem returns the system with which a node has failed, or the zero System if the failure says nothing about a system.
@@ -99,12 +114,13 @@ func addFailed(t *inventory.Trial, c inventory.Canary) {
 func (l *Ledger) suspect(a inventory.Attempt, f Facts, r TurnRequest, result TurnResult) inventory.Suspect {
 	trial := l.trial(a.Failure.System)
 	entry := canaryIn(trial, f.ID)
-	wasProven := covers(trial, healthOf(a), r) && (entry == nil || entry.Minor)
-	hasNewSettings := a.Change == changesSettings || (entry != nil && entry.Failure.Suspect == inventory.SuspectSettings)
+	hadNewSettings := entry != nil && entry.Failure.Suspect == inventory.SuspectSettings
+	hasNewValues := entry != nil && a.Change == changesValues
+	hasNewSettings := a.Change == changesSettings || a.Change == changesValues || hadNewSettings
 	mayHaveOnlyNewSettings := a.Change == changesUnknown && a.From == a.Failure.System.Version
 	version := l.evidenceFor(a, f, r, result)
 	switch {
-	case a.Failure.NoBoot, wasProven:
+	case a.Failure.NoBoot, f.Refuses, l.hasGroupProven(a, f, r) && !hasNewValues && !hadNewSettings:
 		return inventory.SuspectMachine
 	case hasNewSettings && (version.worksInGroup || version.isEstablished):
 		return inventory.SuspectSettings
@@ -227,7 +243,7 @@ func (l *Ledger) hasLostTrust(s inventory.System) bool {
 	}
 	failed, inARow := 0, 0
 	for _, c := range l.trial(s).Canaries {
-		if c.Failure.Reason == "" {
+		if c.Failure.Reason == "" || c.Failure.NoBoot || l.isExcused(c) {
 			continue
 		}
 		failed++

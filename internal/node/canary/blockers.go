@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/internal/node/nodeconfig"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -29,7 +27,11 @@ func (l *Ledger) blockers(f Facts) (all []blocker) {
 		switch {
 		case c.Failure.BlamesVersion(f.Group):
 			return true
-		case c.Minor && t.Returned, l.isDead(c): // the machine is the probable cause
+		case !l.counts(t, c): // the machine is the probable cause
+			return false
+		case hasFailedWithValues(t, c):
+			return t.Settings == f.Wanted.Settings && f.Change == changesValues && l.isStillBroken(c, f.Group)
+		case l.inMaintenance(c) && !hasGroupSettings(t): // another node tries the correction
 			return false
 		case t.Returned && l.promotesElsewhere(c, f):
 			return false
@@ -50,25 +52,14 @@ func (l *Ledger) blockers(f Facts) (all []blocker) {
 	return all
 }
 
-// isStillBroken reports whether a canary is in the group, and has not been healthy since its turn.
+// isStillBroken reports whether a canary is in the group and in service, and has not been healthy since a change has damaged it.
 func (l *Ledger) isStillBroken(c inventory.Canary, group inventory.ID) bool {
 	n, exists := l.inv.NodeByID(c.Node)
-	a := l.attempt(c.Node)
-	return exists && n.Group == group && storedState(a).MayBeBroken() && !a.Healthy.After(c.Since)
-}
-
-// isDead reports whether a canary has not even begun a boot, long after its restart or before its machine was replaced. Such a machine
-// says nothing about a system.
-func (l *Ledger) isDead(c inventory.Canary) bool {
-	n, exists := l.inv.NodeByID(c.Node)
-	if !exists || !c.Failure.NoBoot || l.attempt(c.Node).Open {
+	if !exists || n.Group != group || n.InMaintenance() || c.Failure.Suspect == inventory.SuspectMachine {
 		return false
 	}
-	if present.PrecedesMachine(l.inv, n, c.Since) {
-		return true
-	}
-	s, ok := l.inv.Status(c.Node)
-	return ok && s.Time.Equal(c.Failure.Reported) && nodestate.HasMissedStart(s, l.Now)
+	a := l.attempt(c.Node)
+	return storedState(a).MayBeBroken() && !a.Healthy.After(c.Since)
 }
 
 // nameOf returns the present name of a canary, or the last name of a deleted one.
@@ -107,7 +98,7 @@ func (l *Ledger) obstacles(blockers []blocker, r TurnRequest) (all []TurnObstacl
 // canRetry reports whether a restart of a blocker would try what it blocks.
 func (l *Ledger) canRetry(b blocker) bool {
 	f, exists := l.facts(nameOf(l.inv, b.Canary))
-	if !exists || f.ID != b.Node || f.Local || f.Wanted.Version != b.system.Version {
+	if !exists || f.ID != b.Node || f.Local || l.inMaintenance(b.Canary) || f.Wanted.Version != b.system.Version {
 		return false
 	}
 	p := l.proof(b.system.Version)

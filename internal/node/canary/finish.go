@@ -101,7 +101,7 @@ func (l *Ledger) recordReturn(a inventory.Attempt, f Facts, r TurnRequest, resul
 func (l *Ledger) prove(s inventory.System, a inventory.Attempt, f Facts, r TurnRequest, result TurnResult) {
 	t := l.editTrial(s)
 	t.Canaries = slices.DeleteFunc(t.Canaries, func(c inventory.Canary) bool {
-		return c.Node == a.Node || (l.isDead(c) && c.Rollout != a.Rollout)
+		return c.Node == a.Node || (l.isExcused(c) && c.Rollout != a.Rollout)
 	})
 	l.proveValues(t, a, f)
 	if t.Returned {

@@ -34,6 +34,8 @@ type Facts struct {
 	State      nodestate.NodeState
 	Local      bool // the next boot is from the disk, and installs nothing
 	ByFirmware bool // the firmware has begun the present boot, and not a kexec
+	RanWell    bool // the last boot has brought the node up
+	Refuses    bool // the present boot has stopped at foreign data on the disks
 
 	// Wanted is the system for a turn. Its version can be a failed one, which a boot outside of a turn would not get.
 	Wanted   inventory.System
@@ -56,7 +58,8 @@ func (f Facts) goesBack() bool { return f.Withheld != "" && f.Withheld != f.Want
 // The values of Facts.Change and inventory.Attempt.Change. The value is empty if nothing changes.
 const (
 	changesSettings = "settings"
-	changesLists    = "lists" // only what the files say about other nodes
+	changesValues   = "values" // only the own values of the node
+	changesLists    = "lists"  // only what the files say about other nodes
 	changesUnknown  = "unknown"
 )
 

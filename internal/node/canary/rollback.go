@@ -27,6 +27,9 @@ func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) s
 	if image.Staged && !isPinned {
 		return stagedRollback(inv, g, target)
 	}
+	if !isPinned { // the command concerns other nodes, too, and this node may have missed their versions
+		n = nil
+	}
 	candidates := earlierVersions(inv, target, n)
 	found := slices.IndexFunc(candidates, isUsable)
 	if found < 0 {

@@ -41,6 +41,8 @@ type Standing struct {
 	Recalled   string                `json:"recalled,omitempty" doc:"why the rollout cannot continue with the version that it keeps"`
 	Newer      string                `json:"newer,omitempty" doc:"version of the node, if it has got a later build than the rollout keeps"`
 
+	Excused bool `json:"excused,omitempty" doc:"the failure concerns only the node, and holds no other node back; missing up to release 2.1.0"`
+
 	Warnings []string `json:"warnings,omitempty" doc:"failed versions and settings that concern the node"`
 }
 
@@ -126,10 +128,12 @@ func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 func (l *Ledger) describeFailure(s *Standing, failure inventory.Failure, f Facts) {
 	s.Suspect = string(failure.Suspect)
 	trial := l.trial(failure.System)
+	s.Excused = true
 	if c := canaryIn(trial, f.ID); c != nil {
 		s.Suspect = string(c.Failure.Suspect) // the results of other nodes can change it
-		s.Damaged = !failure.NoBoot && !(c.Minor && trial.Returned)
+		s.Excused = !l.counts(trial, *c)
 	}
+	s.Damaged = l.isDamaged(l.attempt(f.ID))
 	if failure.Reported.Equal(f.State.Reported) {
 		s.Check = failure.Check
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -48,6 +49,8 @@ func (v *View) facts(name string) (Facts, bool) {
 	if len(status.Boots) > 0 {
 		f.ByFirmware = boothistory.Reached(status.Boots[len(status.Boots)-1], inventory.StageAddress)
 	}
+	f.RanWell = status.Stage == inventory.StageSuccess && boothistory.RanWell(v.inv, n) == f.State.Version
+	f.Refuses = status.Failed && released.RefusesForeignData(status.Message)
 	if status.Restored {
 		f.Restored = boothistory.Version(n, status)
 	}
@@ -108,6 +111,8 @@ func (v *View) change(f Facts) string {
 		return ""
 	case f.Sent.At.IsZero():
 		return changesUnknown
+	case f.Sent.Own != f.Own && f.Sent.Shared == f.Wanted.Settings:
+		return changesValues
 	case f.Sent.Own != f.Own:
 		return changesSettings
 	case f.Need == nodeconfig.Sync, f.Need == nodeconfig.Unchecked:
@@ -157,7 +162,7 @@ func (v *View) sample(group inventory.ID) Sample {
 	}
 	for n := range v.inv.NodesOf(group) {
 		version := nodestate.Version(n, nodestate.StatusOf(v.inv, n))
-		if !sample.Needs(version) || storedState(v.inv.Attempt(n.ID)).MayBeBroken() {
+		if !sample.Needs(version) || n.InMaintenance() || storedState(v.inv.Attempt(n.ID)).MayBeBroken() {
 			continue
 		}
 		if s := v.review.State(n); nodestate.MayRun(s) && nodestate.HasSystem(n, nodestate.StatusOf(v.inv, n)) {

@@ -164,16 +164,19 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.War
 	concerns := func(t inventory.Trial, c inventory.Canary) bool {
 		f := c.Failure
 		mayBeSettings := f.Suspect == inventory.SuspectSettings || f.Suspect == ""
-		counts := f.Reason != "" && !f.NoBoot && !(c.Minor && t.Returned)
+		counts := f.Reason != "" && !f.NoBoot && v.ledger.counts(t, c)
 		return counts && mayBeSettings && v.groupOf(c) == g.ID && !v.hasPassedLater(p.Version, t, c)
 	}
 	var cause, option string // of the last listed canary
+	var isAtHand bool        // luna why can examine the failure
 	list := func(condition func(inventory.Trial, inventory.Canary) bool) string {
 		return canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
 			isListed := concerns(t, c) && condition(t, c)
 			if isListed {
 				cause = nameCause(c.Failure, g)
 				option = checkOption(c.Failure)
+				n, exists := v.inv.NodeByID(c.Node)
+				isAtHand = exists && n.Group == g.ID && !n.InMaintenance()
 			}
 			return isListed
 		})
@@ -182,6 +185,10 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.War
 	if same != "" {
 		text := fmt.Sprintf("%s have failed on %s, and reach every node that boots", cause, same)
 		w := finding.New("failed-settings", text, finding.Subjects{"group": g.Name, "nodes": same})
+		if !isAtHand {
+			w.Text += ". If the machine was at fault, let another node try them"
+			return finding.EndingWith(w, "luna node redeploy %"+g.Name+" --settings --overrule"+option, finding.Restarts)
+		}
 		return finding.EndingWith(w, "luna why "+same)
 	}
 	changed := list(func(_ inventory.Trial, c inventory.Canary) bool {
@@ -272,7 +279,8 @@ func (v *View) areKnownToWork(node inventory.ID) bool {
 func (v *View) unfinishedTest(p inventory.Proof, g *inventory.Group) finding.Warning {
 	names := canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
 		isOnlyKexec := c.Minor && t.Returned && c.Failure.Check == ""
-		if c.Failure.Reason != "" || isOnlyKexec || IsBusy(v.inv.Attempt(c.Node), v.ledger.Now) {
+		isOver := c.Failure.Reason != "" || v.ledger.isExcused(c)
+		if isOver || isOnlyKexec || IsBusy(v.inv.Attempt(c.Node), v.ledger.Now) {
 			return false
 		}
 		f, exists := v.facts(nameOf(v.inv, c))

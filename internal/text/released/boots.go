@@ -1,5 +1,7 @@
 package released
 
+import "strings"
+
 // A report of a node has no code for the reason of a failure. Installers and heads of all releases send these sentences, or parts
 // of sentences, and the heads store them with the boots of the node.
 
@@ -48,3 +50,11 @@ const (
 	AddressInUse = "address in use"
 	SelectSystem = "bmc_system=ID"
 )
+
+// RefusesForeignData reports whether a boot has failed because the disks have data that is not from this node.
+func RefusesForeignData(message string) bool {
+	_, command, _ := strings.Cut(message, ToPermit)
+	needsWipe := strings.Contains(command, " --wipe") || strings.Contains(command, " --erase-others")
+	isForeign := (needsWipe || strings.Contains(message, ToAdopt)) && !strings.Contains(message, OwnLoss)
+	return strings.Contains(message, ForeignData) || (strings.Contains(message, DisksRefused) && isForeign)
+}
