@@ -225,7 +225,7 @@ test_race = $(RACETEST) -json -skip '^Test(Simulated|LineupWithFaults)' ./consen
 test-race: deps ## run the concurrent tests of consensus, fsm and swarm with the race detector (root)
 	@echo 'make $@' && $(call measured,$(test_race))
 
-# These tests change the addresses of heads, which provokes a harmless race in hashicorp/raft: see docs/known-issues.md.
+# These tests change the addresses of heads, which provokes a harmless race in hashicorp/raft: see CONTRIBUTING.md.
 RAFT_RACE = '^Test(HeadsExchangeAddresses|ConnectAfterNewAddresses)$$'
 
 race: deps build ## run all unit tests with the race detector; PACKAGES="agent/... cli" selects (root)

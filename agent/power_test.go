@@ -91,6 +91,36 @@ func TestSetupNeedsAdmin(t *testing.T) {
 
 // TestPowerWithPasswords: an operator switches nodes and sees no password. Luna uses the old password until
 // the node reports the new password.
+func TestPowerSkipsMaintenance(t *testing.T) {
+	t.Parallel()
+	h := agenttest.Start(t, "h1")
+	agenttest.Init(t, h)
+	bmcs(t, h, "127.252.9.0/24")
+	credential, err := h.Client.IssueCredential(t.Context(), "olga", api.CredentialRequest{Role: "operator"})
+	noError(t, err)
+	olga := byTLS(t, h, credential)
+	for _, node := range []string{"node001", "node002"} {
+		l, at := login(t, h, node)
+		bmcsim.Start(t, at, l.User, l.Password)
+	}
+	_, err = olga.Change(t.Context(), "node", "node002", map[string]any{"maintenance": "ticket 4712"}, api.Edit{})
+	noError(t, err)
+	for _, step := range []struct{ nodes, do, want string }{
+		{"%compute", "on", "node001 on"},
+		{"@maintenance", "on", ""},
+		{"node[001-002]", "reset", "node001 on"},
+		{"node002", "status", "node002 off"},
+		{"node002", "on", "node002 on"},
+		{"@maintenance", "off", "node002 off"},
+	} {
+		results, all := power(t, olga, step.nodes, api.PowerRequest{Do: step.do})
+		isSkipped := !strings.Contains(step.want, "node002")
+		if results != step.want || strings.Contains(all, "maintenance: node002 (ticket 4712)") != isSkipped {
+			t.Errorf("%s %s: %s, want %s: %s", step.nodes, step.do, results, step.want, all)
+		}
+	}
+}
+
 func TestPowerWithPasswords(t *testing.T) {
 	t.Parallel()
 	h := agenttest.Start(t, "h1")

@@ -18,7 +18,7 @@ type Role int
 const (
 	RoleNobody   Role = iota // no accepted certificate: can only join the cluster, with a join token
 	RoleReader               // can read the inventory and the status, without secrets
-	RoleOperator             // can also control power, localboot, service mode and reinstallations
+	RoleOperator             // can also control power, localboot, service mode, maintenance and reinstallations
 	RoleAdmin                // can also change the inventory and read secrets
 	RoleLocal                // root on the head, through the local socket
 	RoleHead                 // a remote head

@@ -36,9 +36,11 @@ node sync.
 
 A node is back when it is installed, and its new system answers pings or SSH. If
 the old system answered SSH or admitted root, the new system must do so, too. The
-installer must report no new problem, and the node must pass --check. A failed canary, a
-failed current node, or more failed nodes than --max-failures, stop the command. If the
-version is the probable cause, the command prints the commands for the rollback.
+installer must report no new problem, and the node must pass --check. A failed canary, or
+more failed nodes than --max-failures, stop the command. If the version is the probable
+cause, the command prints the commands for the rollback. Broken nodes go last, and their
+failures do not count against a change. Nodes in maintenance are skipped, unless NAME is
+only such a node.
 
 Exit status: 0 success, 1 a node or its canary has failed or could not be restarted, 2 wrong
 usage or no answer of a head, 130 interrupted, 255 a node does not exist.

@@ -21,7 +21,7 @@ type rack struct {
 
 func (r *rack) States(context.Context, string) (all []api.NodeState, _ error) {
 	for name := range r.commands {
-		all = append(all, api.NodeState{Name: name})
+		all = append(all, api.NodeState{Name: name, Maintenance: map[string]string{"repair": "ticket 4712"}[name]})
 	}
 	return all, nil
 }
@@ -65,10 +65,10 @@ func TestSaver(t *testing.T) {
 		run  func(Saver, context.Context, []string) error
 		want map[string]string
 	}{
-		"not suspended: dead,ghost,hangs": {Saver.Suspend, map[string]string{"on": "shutdown", "dead": "shutdown", "hangs": "shutdown"}},
+		"not suspended: dead,ghost,hangs": {Saver.Suspend, map[string]string{"on": "shutdown", "dead": "shutdown", "hangs": "shutdown", "repair": ""}},
 		"not resumed: busy,dead,ghost,registers": {Saver.Resume, map[string]string{
 			"off": "status on", "on": "status shutdown on", "hangs": "status shutdown off on", "dead": "status shutdown off on",
-			"busy": "status on", "registers": "status shutdown on",
+			"busy": "status on", "registers": "status shutdown on", "repair": "",
 		}},
 	} {
 		r := &rack{commands: map[string]string{}}
@@ -80,6 +80,9 @@ func TestSaver(t *testing.T) {
 		err := tt.run(Saver{Head: r, Control: r.scontrol, Log: r.note}, t.Context(), names)
 		if fmt.Sprint(err) != failure || !maps.Equal(r.commands, tt.want) {
 			t.Errorf("got %q and %q, want %q and %q", err, r.commands, failure, tt.want)
+		}
+		if !strings.Contains(r.log, "repair: the node is in maintenance (ticket 4712)") {
+			t.Errorf("the log lacks the maintenance:\n%s", r.log)
 		}
 		if !strings.Contains(r.log, "dead: shutdown failed: no effect") || !strings.Contains(r.log, "ghost: Luna has no such node") {
 			t.Errorf("the log lacks an error:\n%s", r.log)
