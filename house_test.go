@@ -44,7 +44,7 @@ var mayImport = map[string][]string{
 	"internal/text/textfile":    {},
 	"dns":                       {"internal/text/textfile", "inventory", "netguard"},
 	"discovery":                 {"inventory"},
-	"api":                       {"internal/node/targets", "internal/text/selection", "internal/settings/present", "internal/node/reserved", "internal/node/nodeconfig", "internal/text/authkeys", "internal/formats/backup", "internal/node/boothistory", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/settings/erasure", "internal/settings/redact", "internal/node/hardware", "internal/node/nodesync", "internal/formats/oldclient", "internal/install/plan", "internal/settings/render", "internal/node/canary", "internal/node/nodestate", "inventory"},
+	"api":                       {"internal/node/maintenance", "internal/node/targets", "internal/text/selection", "internal/settings/present", "internal/node/reserved", "internal/node/nodeconfig", "internal/text/authkeys", "internal/formats/backup", "internal/node/boothistory", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/settings/erasure", "internal/settings/redact", "internal/node/hardware", "internal/node/nodesync", "internal/formats/oldclient", "internal/install/plan", "internal/settings/render", "internal/node/canary", "internal/node/nodestate", "inventory"},
 	"smallinitrd":               {"internal/install/excerpt", "internal/install/microcode", "internal/image/kmod", "internal/image/squashfs", "internal/install/plan"},
 	"boot":                      {"internal/settings/present", "internal/install/excerpt", "internal/install/microcode", "internal/settings/bootpath", "internal/install/netconf", "internal/install/plan", "internal/settings/render", "internal/text/textfile", "internal/node/boothistory", "internal/node/nodestate", "internal/node/topology", "inventory", "smallinitrd"},
 	"boot/dhcp":                 {"internal/install/rawip", "inventory", "boot"},
@@ -55,7 +55,7 @@ var mayImport = map[string][]string{
 	"agent/checks":              {"fsm", "image", "internal/image/imagecheck", "internal/settings/faults", "internal/text/textfile", "inventory"},
 	"agent/exports":             {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
 	"agent/images":              {"internal/node/targets", "internal/node/canary", "agent/internal/boottest", "internal/install/uefica", "agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "dns", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/erasure", "internal/settings/faults", "internal/settings/lineage", "internal/image/artifact", "internal/image/initrd", "internal/image/inputs", "internal/image/kmod", "internal/image/oci", "internal/image/pkglist", "internal/image/sandbox", "internal/image/source", "internal/image/squashfs", "internal/image/imagecheck", "internal/install/plan", "internal/node/topology", "inventory", "smallinitrd", "swarm"},
-	"agent/power":               {"internal/settings/present", "agent/mesh", "api", "bmc", "internal/node/nodestate", "inventory"},
+	"agent/power":               {"internal/formats/oldclient", "internal/node/maintenance", "internal/settings/present", "agent/mesh", "api", "bmc", "internal/node/nodestate", "inventory"},
 	"agent/redeploy":            {"internal/settings/erasure", "agent/mesh", "agent/power", "api", "boot", "internal/node/boothistory", "internal/settings/bootpath", "internal/node/nodesync", "internal/node/canary", "internal/node/nodestate", "inventory", "smallinitrd"},
 	"agent/console":             {"agent/mesh", "agent/power", "api", "bmc", "inventory"},
 	"agent/switches":            {"agent/mesh", "api", "discovery", "inventory"},
@@ -67,7 +67,7 @@ var mayImport = map[string][]string{
 	"internal/node/reach":       {"boot", "internal/node/boothistory", "internal/node/nodestate", "internal/settings/render", "inventory"},
 	"agent/doctor":              {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "internal/install/rawip", "internal/settings/faults", "inventory"},
 	"agent/why":                 {"api", "diagnosis", "inventory"},
-	"agent/status":              {"internal/node/reserved", "internal/node/canary", "internal/node/nodeconfig", "agent/mesh", "api", "boot", "consensus", "dns", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/erasure", "internal/settings/faults", "internal/node/nodestate", "inventory"},
+	"agent/status":              {"internal/node/maintenance", "internal/node/reserved", "internal/node/canary", "internal/node/nodeconfig", "agent/mesh", "api", "boot", "consensus", "dns", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/erasure", "internal/settings/faults", "internal/node/nodestate", "inventory"},
 	"agent/leader":              {"agent/mesh", "agent/status", "consensus", "inventory"},
 	"agent/membership":          {"internal/settings/faults", "agent/config", "agent/disk", "agent/identity", "agent/mesh", "agent/status", "api", "consensus", "fsm", "internal/formats/backup", "internal/formats/e94f7f4", "internal/settings/erasure", "inventory", "pki"},
 	"agent": {
@@ -83,7 +83,7 @@ var mayImport = map[string][]string{
 
 	"cmd/luna/internal/firstgc": {},
 
-	"cli": {
+	"cli": {"internal/node/maintenance", 
 		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/slurm", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/formats/backup", "internal/image/oci",
 		"internal/image/source", "internal/settings/lineage", "internal/node/hardware",
 		"internal/text/selection", "internal/formats/oldclient", "internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodesync", "cli/internal/rollout", "internal/text/hostlog", "internal/text/textfile", "inventory", "legacy", "netguard",
@@ -91,7 +91,7 @@ var mayImport = map[string][]string{
 	"cli/internal/local":    {"internal/install/plan", "cli/internal/input", "internal/text/textfile", "inventory"},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/text/textfile", "inventory"},
 	"cli/internal/peer":     {"cli/internal/input", "internal/install/disklayout", "internal/text/textfile", "inventory"},
-	"cli/internal/slurm":    {"api", "cli/internal/rollout", "cli/internal/terminal", "inventory"},
+	"cli/internal/slurm":    {"internal/node/maintenance", "api", "cli/internal/rollout", "cli/internal/terminal", "inventory"},
 	"cli/internal/spelling": {},
 	"cli/internal/syntax12": {},
 	"cli/internal/terminal": {},
@@ -136,7 +136,7 @@ var mayImport = map[string][]string{
 	"internal/text/authkeys":      {},
 	"internal/text/selection":     {},
 	"internal/install/nodefiles":  {"internal/install/bootfiles", "internal/text/authkeys", "internal/install/plan"},
-	"cli/internal/rollout":        {"internal/node/nodeconfig", "api", "internal/node/nodesync", "internal/node/canary", "internal/node/nodestate", "inventory", "internal/install/microcode", "internal/install/plan"},
+	"cli/internal/rollout":        {"internal/node/maintenance", "internal/node/nodeconfig", "api", "internal/node/nodesync", "internal/node/canary", "internal/node/nodestate", "inventory", "internal/install/microcode", "internal/install/plan"},
 	"internal/node/nodesync":      {"internal/install/bootfiles", "internal/text/authkeys", "internal/install/nodefiles", "internal/install/plan", "internal/settings/render", "inventory"},
 	"internal/settings/bootpath":  {"internal/settings/present", "internal/install/disklayout", "internal/install/plan", "internal/text/textfile", "inventory"},
 	"installer":                   {"installer/internal/bootloader", "installer/internal/disks", "installer/internal/efi", "installer/internal/hardware", "installer/internal/host", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/wait", "internal/image/artifact", "internal/image/squashfs", "internal/install/plan", "swarm", "internal/install/microcode"},
