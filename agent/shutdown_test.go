@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -63,5 +64,33 @@ func TestShutdown(t *testing.T) {
 	power(t, h.Client, "node002", api.PowerRequest{Do: "on", Timeout: time.Second})
 	if isOff("node002") {
 		t.Error("the state off hides a failed start")
+	}
+}
+
+// TestShutdownThenOn verifies that a machine does not stay off if the client ends during the shutdown.
+func TestShutdownThenOn(t *testing.T) {
+	t.Parallel()
+	h := agenttest.Start(t, "h1")
+	agenttest.Init(t, h)
+	bmcs(t, h, "127.252.86.0/24")
+	l, at := login(t, h, "node001")
+	sim := bmcsim.Start(t, at, l.User, l.Password)
+	sim.SetPower(true)
+	request := api.PowerRequest{Do: "shutdown", ThenOn: true}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- h.Client.Power(ctx, "node001", request, func(api.JobEvent) {}) }()
+	agenttest.Eventually(t, time.Minute, "the BMC has the request", func() bool { return len(sim.Calls()) == 1 })
+	cancel()
+	<-done
+	sim.SetPower(false)
+	agenttest.Eventually(t, time.Minute, "the machine is on again", sim.Power)
+
+	request.Timeout = 5 * time.Second
+	results, _ := power(t, h.Client, "node001", request)
+	if calls := sim.Calls(); !strings.Contains(results, "still on") || !slices.Equal(calls, []string{"shutdown 1", "power 1", "shutdown 1"}) {
+		t.Errorf("a node that ignores the request: %s after the commands %q", results, calls)
 	}
 }

@@ -28,11 +28,15 @@ type stopping struct {
 	*Controller
 	progress func(api.JobEvent)
 	running  map[string]*api.PowerResult // last answers about the nodes that are not off yet
+	stopped  []string                    // nodes that have gone off since the request
 }
 
 // shutdown returns when all nodes are off, or after the timeout of the request.
 func (p *Controller) shutdown(ctx context.Context, nodes string, r api.PowerRequest, progress func(api.JobEvent)) error {
-	s := stopping{p, progress, map[string]*api.PowerResult{}}
+	if r.ThenOn { // the end of the client must not leave a machine off
+		ctx = context.WithoutCancel(ctx)
+	}
+	s := &stopping{Controller: p, progress: progress, running: map[string]*api.PowerResult{}}
 	timeout := cmp.Or(r.Timeout, shutdownTimeout)
 	r.Timeout = min(timeout, bmc.DefaultTimeout)
 	if err := p.once(ctx, nodes, r, true, s.requested); err != nil {
@@ -53,12 +57,16 @@ func (p *Controller) shutdown(ctx context.Context, nodes string, r api.PowerRequ
 		last.Error = notOff(last.Error, timeout)
 		progress(api.JobEvent{Phase: "power", Power: last})
 	}
+	if r.ThenOn && s.stopped != nil {
+		on := api.PowerRequest{Do: string(bmc.On), Interface: r.Interface, Parallel: r.Parallel}
+		return p.once(ctx, inventory.CompressHostlist(s.stopped), on, true, progress)
+	}
 	progress(api.JobEvent{Phase: api.JobDone})
 	return nil
 }
 
 // requested passes an event of the request on, unless the node has yet to stop.
-func (s stopping) requested(e api.JobEvent) {
+func (s *stopping) requested(e api.JobEvent) {
 	switch {
 	case e.Phase == api.JobDone:
 	case e.Power != nil && e.Power.Error == "" && !e.Power.Verified:
@@ -70,7 +78,7 @@ func (s stopping) requested(e api.JobEvent) {
 
 // round reports and records the nodes that are off. An error of a BMC is not final: a BMC that shares a network port with its
 // machine is silent while the power changes.
-func (s stopping) round(ctx context.Context, query api.PowerRequest) error {
+func (s *stopping) round(ctx context.Context, query api.PowerRequest) error {
 	var changes inventory.RecordStatus
 	names := inventory.CompressHostlist(slices.Sorted(maps.Keys(s.running)))
 	err := s.once(ctx, names, query, true, func(e api.JobEvent) {
@@ -82,6 +90,7 @@ func (s stopping) round(ctx context.Context, query api.PowerRequest) error {
 			return
 		}
 		delete(s.running, e.Power.Node)
+		s.stopped = append(s.stopped, e.Power.Node)
 		s.progress(e)
 		if n, ok := s.mesh.View().Node(e.Power.Node); ok {
 			changes.Statuses = append(changes.Statuses, nodestate.SwitchOff(n, s.mesh.Clocks.Now().UTC())...)
