@@ -54,6 +54,7 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 		d.Reinstall = inv.PendingReinstallation(n).Replaces()
 		d.Erases = restarts.Known(n)
 		d.Installed = bootpath.KeepsSystem(inv, n)
+		d.KeepsData = bootpath.KeepsData(inv, n)
 		if err := boot.Refusal(site, n); err != nil {
 			d.Refusal = err.Error()
 		}
