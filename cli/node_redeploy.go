@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/cli/internal/rollout"
+	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
@@ -33,6 +34,11 @@ A node is reset through its BMC. Without a BMC, it reboots over SSH. With --kexe
 node gets its kernel over SSH, and skips its firmware. If this fails, or if the node
 does not return, the node restarts through its firmware. The SSH login is that of luna
 node sync.
+
+With --clean, a running system shuts down first, over SSH or else through its BMC. It is
+reset only if it has not done so after 5 minutes, or the time in --shutdown-timeout. This is
+the default for nodes with a preserved file system, root=disk or localboot, and
+--clean=false turns it off.
 
 A node is back when it is installed, and its new system answers pings or SSH. If
 the old system answered SSH or admitted root, the new system must do so, too. The
@@ -95,6 +101,7 @@ func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
 type redeploying struct {
 	rollout.Options
 	out        output
+	clean      bool
 	keys       []string
 	knownHosts string
 	port       int
@@ -117,6 +124,9 @@ func (o *redeploying) declare(c *cobra.Command, staysPromoted bool) {
 	f.StringArrayVarP(&o.keys, "identity", "i", nil, "file with the private SSH key; can be repeated")
 	f.StringVar(&o.knownHosts, "known-hosts", "", "file with further host keys that are accepted for all nodes")
 	f.IntVar(&o.port, "port", nodesync.DefaultPort, "port of sshd on the nodes")
+	f.BoolVar(&o.clean, "clean", false, "shut each system down first; the default for nodes that keep data on their disks, unless --clean=false")
+	f.DurationVar(&o.ShutdownTimeout, "shutdown-timeout", rollout.DefaultShutdownTimeout, "time for a clean shutdown, after which the node is reset")
+	syntax12.Exact(c, "clean", "shutdown-timeout")
 }
 
 // complete checks the options, and adds the global options.
@@ -125,11 +135,16 @@ func (o *redeploying) complete(a *app, s *session) error {
 	if !s.given("timeout") && s.cmd.Root().PersistentFlags().Changed("timeout") {
 		o.Timeout = a.timeout // from luna --timeout TIME node redeploy
 	}
+	if s.given("clean") {
+		o.Clean = &o.clean
+	}
 	switch {
 	case min(o.Canaries, o.Batch, o.MaxFailures) < 0:
 		return usagef("the arguments --canary, --batch and --max-failures cannot be negative")
 	case o.Timeout < 0:
 		return usagef("argument --timeout: %v is not a valid timeout: give one such as 90s, or 0 to wait for ever", o.Timeout)
+	case o.ShutdownTimeout < time.Second:
+		return usagef("argument --shutdown-timeout: %v is too short for a shutdown: give a time such as 10m, or use --clean=false", o.ShutdownTimeout)
 	case o.port < 1 || o.port > 65535:
 		return usagef("argument --port: %d is not a port: write a number from 1 to 65535", o.port)
 	case s.given("version") && o.Version == "":

@@ -16,3 +16,13 @@ func TestRedeployTimeout(t *testing.T) {
 		t.Errorf("negative timeout: exit status %d: %s", code, stderr)
 	}
 }
+
+func TestShutdownTimeout(t *testing.T) {
+	for _, command := range [][]string{{"redeploy", "node001"}, {"slurm-reboot"}} {
+		args := append([]string{"--server", populatedHead(t), "node"}, command...)
+		code, _, stderr := runLuna(t, append(args, "--clean", "--shutdown-timeout", "0")...)
+		if code != 2 || !strings.Contains(stderr, "0s is too short for a shutdown") {
+			t.Errorf("%s: exit status %d: %s", command[0], code, stderr)
+		}
+	}
+}

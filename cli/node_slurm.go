@@ -22,6 +22,9 @@ in /etc/luna/slurm-reboot.conf. The command ends when it has no work.
 
 Nodes of a staged osimage get its promoted version. With --promoted=false, they try its newest build.
 
+Nodes shut down first as in luna node redeploy: see --clean. Before the reset of a node that has
+not shut down after --shutdown-timeout, the command asks Slurm again.
+
 A node takes no job until it is back and healthy, as luna node redeploy defines it. A failed node
 stays drained with the reason. A node that was not restarted returns to service, unless
 it was drained before. The results of the nodes do not change the exit status.

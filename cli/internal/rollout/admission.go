@@ -206,6 +206,7 @@ func (r *rollout) describePlan(n *node) {
 	default:
 		n.Method = ByReboot
 	}
+	r.planShutdown(n)
 	if n.api.Erases != "" {
 		n.Notes = append(n.Notes, "the restart erases "+n.api.Erases)
 	} else if isReinstalled(n.api) { // heads up to 2.1.0 do not say what is erased

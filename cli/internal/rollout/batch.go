@@ -63,6 +63,7 @@ func (r *rollout) run(ctx context.Context, nodes []*node) error {
 	defer cancel()
 	b := &batch{rollout: r, title: titleOf(nodes[0]), open: map[*node]chan observation{}, polled: time.Now(), renewed: time.Now(), held: time.Now()}
 	r.progress(b.title + ": " + hostlist(nodes))
+	b.announceShutdowns(nodes)
 	events := make(chan event)
 	for _, n := range nodes {
 		b.open[n] = make(chan observation, 1)

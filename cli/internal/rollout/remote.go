@@ -84,10 +84,19 @@ func (r *Remote) Busy(ctx context.Context, nodes string) ([]string, error) {
 }
 
 // Power implements Cluster.
-func (r *Remote) Power(ctx context.Context, node, do string) (state string, err error) {
+func (r *Remote) Power(ctx context.Context, node, do string) (string, error) {
 	defer r.slot()()
+	return r.power(ctx, node, api.PowerRequest{Do: do})
+}
+
+// Shutdown implements Cluster. It takes no slot, because all nodes of a batch wait at the same time.
+func (r *Remote) Shutdown(ctx context.Context, node string, limit time.Duration) (string, error) {
+	return r.power(ctx, node, api.PowerRequest{Do: "shutdown", Timeout: limit, ThenOn: true})
+}
+
+func (r *Remote) power(ctx context.Context, node string, request api.PowerRequest) (state string, err error) {
 	var failed error
-	err = r.Patient.Power(ctx, node, api.PowerRequest{Do: do}, func(e api.JobEvent) {
+	err = r.Patient.Power(ctx, node, request, func(e api.JobEvent) {
 		if e.Power == nil {
 			return
 		}

@@ -12,7 +12,10 @@ import (
 	"github.com/clustervision/luna/internal/node/nodesync"
 )
 
-var errOff = &failure{kind: declined, reason: "the node is off"}
+var (
+	errOff   = &failure{kind: declined, reason: "the node is off"}
+	errNoBMC = errors.New("the node has no BMC")
+)
 
 // redeploy returns nil if the node has returned.
 func (t *turn) redeploy(ctx context.Context) error {
@@ -121,6 +124,16 @@ func (t *turn) secondBoot(ctx context.Context, failed error) error {
 	if t.Guard != nil && nodestate.MayRun(now.State) {
 		return failed
 	}
+	t.node.LocalBoot = now.LocalBoot
+	if answers && t.wantsClean(now) {
+		t.note("restart through the firmware: %v", failed)
+		t.node.State = now.State
+		err := t.shutDown(ctx, now.State.Reported)
+		if kind := failureOf(err).kind; kind == unreachable || kind == declined {
+			return fmt.Errorf("%w; %s", failed, err.Error())
+		}
+		return err
+	}
 	t.note("reset through the BMC: %v", failed)
 	isSent, err := t.power(ctx, t.Method != "")
 	switch {
@@ -131,13 +144,20 @@ func (t *turn) secondBoot(ctx context.Context, failed error) error {
 	case err != nil:
 		t.note("the node may have restarted: BMC: %v", err)
 	}
-	t.node.LocalBoot = now.LocalBoot
 	return t.await(ctx, now.State.Reported)
 }
 
 // firmware restarts the node through its firmware, and waits for the node.
 func (t *turn) firmware(ctx context.Context, before time.Time) error {
-	noBMC := errors.New("the node has no BMC")
+	if t.shutsDown(t.node, t.before) {
+		return t.shutDown(ctx, before)
+	}
+	return t.reset(ctx, before)
+}
+
+// reset is firmware without a shutdown, unless only SSH reaches the node.
+func (t *turn) reset(ctx context.Context, before time.Time) error {
+	noBMC := errNoBMC
 	if t.node.BMC {
 		_, err := t.power(ctx, false)
 		if err == nil {
@@ -173,7 +193,7 @@ func (t *turn) firmware(ctx context.Context, before time.Time) error {
 // power resets the machine. A machine that is off stays off, unless it has to run. isSent reports that the BMC may have got
 // the order: an error does not prove that the machine still runs.
 func (t *turn) power(ctx context.Context, mustRun bool) (isSent bool, _ error) {
-	state, err := patiently(ctx, func(string) {}, func() (string, error) { return t.cluster.Power(ctx, t.Node, "status") })
+	state, err := t.powerState(ctx)
 	do := "reset"
 	switch {
 	case err != nil:
@@ -189,4 +209,11 @@ func (t *turn) power(ctx context.Context, mustRun bool) (isSent bool, _ error) {
 	t.Method = ByBMC
 	_, err = t.cluster.Power(ctx, t.Node, do)
 	return true, err
+}
+
+func (t *turn) powerState(ctx context.Context) (string, error) {
+	if !t.node.BMC {
+		return "", errNoBMC
+	}
+	return patiently(ctx, func(string) {}, func() (string, error) { return t.cluster.Power(ctx, t.Node, "status") })
 }

@@ -27,6 +27,8 @@ import (
 const (
 	DefaultBatch   = 32
 	DefaultTimeout = 15 * time.Minute
+	// DefaultShutdownTimeout is enough for three services or mounts that hang: systemd waits 90 seconds for each.
+	DefaultShutdownTimeout = 5 * time.Minute
 )
 
 // Options control a rollout.
@@ -43,6 +45,9 @@ type Options struct {
 	Promoted    bool   // stay on the promoted versions of staged osimages, and try no draft
 	Version     string // the draft to try in place of the newest one
 	DryRun      bool
+	// Clean says whether running systems shut down before a restart. With nil, those do that keep data on their disks.
+	Clean           *bool
+	ShutdownTimeout time.Duration // before the reset of a system that has not shut down
 	// Guard can forbid a restart. The rollout calls Guard directly before each restart, for several nodes at the same time. With a
 	// Guard, a node gets no second boot after the end of its installation.
 	Guard func(ctx context.Context, node string) error
@@ -69,6 +74,9 @@ type Cluster interface {
 	Busy(ctx context.Context, nodes string) ([]string, error)
 	// Power executes an operation of lpower, and returns the power state.
 	Power(ctx context.Context, node, do string) (string, error)
+	// Shutdown presses the power button, and waits up to limit until the machine is off. Without an error, the state is "on" if the
+	// head has switched the machine on again.
+	Shutdown(ctx context.Context, node string, limit time.Duration) (state string, _ error)
 	Kexec(ctx context.Context, d api.Deployment) error
 	Reboot(ctx context.Context, d api.Deployment) error
 	// Reach connects to the SSH server of the node.

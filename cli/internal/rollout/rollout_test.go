@@ -290,7 +290,7 @@ var scenarios = []scenario{
 	{"force", func(s *site, o *Options) {
 		o.Force, o.Kexec, o.Canaries, o.Batch = true, true, 0, 0
 		s.machines[0].off, s.machines[1].LocalBoot, s.machines[2].Refusal, s.machines[3].State.Version = true, true, "no version", "new"
-	}, "0 n1 on, 0 n2 reset, 0 n4 kexec", "redeployed redeployed missed redeployed"},
+	}, "0 n1 on, 0 n2 reboot, 0 n4 kexec", "redeployed redeployed missed redeployed"},
 	{"force without a new version needs no rollback", func(s *site, o *Options) {
 		s.want("old")
 		o.Force, o.Timeout, s.machines[0].dead = true, time.Minute, true
