@@ -7,11 +7,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/text/plural"
@@ -60,8 +62,11 @@ the same result share a line, printed at the end. The lines have these forms:
 If a selected node or group does not exist, no node is switched. on, reset and cycle
 skip a node in maintenance, unless NAME is only this node.
 
-Many nodes that start at the same time need much current: see --parallel. The timeout
-for each BMC is 20 seconds, or the time in --timeout. Without --timeout, status waits
+Many nodes that start at the same time need much current. With --delay, on, cycle and
+reset take one node after the other, with a pause after each answer of a BMC. After
+Ctrl-C, the command names the nodes that it has not switched.
+
+The timeout for each BMC is 20 seconds, or the time in --timeout. Without it, status waits
 4 seconds for a BMC that is completely silent and has not worked with IPMI before.
 
 Exit status: 0 success, 1 at least one node failed, 2 wrong usage, 255 a node or group
@@ -70,7 +75,7 @@ does not exist.
 		Annotations: selectingNodes(),
 		Example: `  lpower node[001-100] status
   lpower reset node001 node002
-  lpower -g compute,login on --parallel 16
+  lpower -g compute,login on --delay 2s
   lpower %compute,-node007 cycle --dry-run`,
 		Args: func(_ *cobra.Command, args []string) (err error) {
 			names, p.Do, err = powerArgs(args, groups)
@@ -79,6 +84,13 @@ does not exist.
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			if p.Parallel < 1 {
 				return usagef("argument --parallel/-w: it cannot be less than 1")
+			}
+			if p.delay < 0 {
+				return usagef("argument --delay: %v is negative: give a time such as 2s", p.delay)
+			}
+			starts := slices.Contains([]bmc.Op{bmc.On, bmc.Cycle, bmc.Reset}, bmc.Op(p.Do))
+			if p.delay > 0 && !starts {
+				return usagef("argument --delay: %s starts no machine: use the option with on, cycle or reset", p.Do)
 			}
 			selection, err := powerSelection(names, groups)
 			if err != nil {
@@ -96,6 +108,8 @@ does not exist.
 	f.StringVarP(&groups, "groups", "g", "", "also select the nodes of these groups (a hostlist)")
 	f.StringVarP(&p.Interface, "interface", "i", "BMC", "interface with the address of the BMC")
 	f.IntVarP(&p.Parallel, "parallel", "w", bmc.DefaultParallel, "maximum number of concurrent connections to BMCs")
+	f.DurationVar(&p.delay, "delay", 0, "pause between two nodes for on, cycle and reset, such as 2s")
+	syntax12.Exact(c, "delay")
 	return c
 }
 
@@ -141,7 +155,9 @@ type power struct {
 	results map[string]*api.PowerResult // results of finished nodes, by name
 	printed int                         // number of printed nodes
 	all     view.Results
-	quiet   bool // print only errors
+	quiet   bool          // print only errors
+	delay   time.Duration // between two nodes
+	left    []string      // nodes that still wait for their turn
 }
 
 func (p *power) run(ctx context.Context, s *session, selection string) error {
@@ -149,7 +165,7 @@ func (p *power) run(ctx context.Context, s *session, selection string) error {
 	terminal, counted := terminal.Is(s.cmd.ErrOrStderr()), false
 	head := s.within(0) // the head limits the time of each BMC
 	head.DryRun = false // PowerRequest has its own DryRun
-	err := head.Power(ctx, selection, p.PowerRequest, func(e api.JobEvent) {
+	progress := func(e api.JobEvent) {
 		if len(e.Nodes) > 0 {
 			p.nodes = e.Nodes
 		}
@@ -165,7 +181,13 @@ func (p *power) run(ctx context.Context, s *session, selection string) error {
 			counted = true
 			fmt.Fprintf(s.cmd.ErrOrStderr(), "\r%d of %d nodes done\x1b[K", len(p.results), len(p.nodes))
 		}
-	})
+	}
+	var err error
+	if p.delay > 0 && !p.DryRun {
+		err = p.inTurn(ctx, head, selection, progress)
+	} else {
+		err = head.Power(ctx, selection, p.PowerRequest, progress)
+	}
 	if len(p.nodes) == 0 {
 		return err // the head refused the command
 	}
@@ -177,6 +199,7 @@ func (p *power) run(ctx context.Context, s *session, selection string) error {
 		if ctx.Err() != nil {
 			why = "interrupted"
 		}
+		p.nodes = slices.DeleteFunc(p.nodes, func(name string) bool { return slices.Contains(p.left, name) })
 		for _, name := range p.nodes {
 			if p.results[name] == nil {
 				p.results[name] = &api.PowerResult{Node: name, Error: why + ": whether the BMC obeyed is not known"}
@@ -186,6 +209,10 @@ func (p *power) run(ctx context.Context, s *session, selection string) error {
 	}
 	p.all.Flush()
 	p.warnOfUnverified(s)
+	if len(p.left) > 0 {
+		s.warn("not switched: %s", inventory.CompressHostlist(p.left))
+		return err
+	}
 	return p.failures()
 }
 
