@@ -143,7 +143,7 @@ func isOff(n *node) *match {
 	if n.state.State == api.NodeOff && n.power() != "on" {
 		return because("an administrator switched the machine off " + n.site.ago(n.state.Since))
 	}
-	if n.power() != "off" {
+	if !n.probablyHas("off") {
 		return nil
 	}
 	m := because("the BMC reports that the machine is off")
@@ -340,6 +340,9 @@ func waitsForScript(n *node) *match {
 
 // waitsForInstaller leaves out looping nodes whose installer has started in the previous boot.
 func waitsForInstaller(n *node) *match {
+	if n.status.SwitchedOn.After(n.status.Time) { // the restart has ended that boot
+		return nil
+	}
 	if loop := n.loop(); len(loop) >= 2 && !strings.HasPrefix(nodestate.LastStage(loop[len(loop)-2]), "boot.") {
 		return nil
 	}

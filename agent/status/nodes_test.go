@@ -177,7 +177,7 @@ func TestStatesByHistory(t *testing.T) {
 		"no boot script":               {"4:boot.address 2:boot.address", api.NodeStalled, 4, "the machine has an address, but no boot script for 4 min"},
 		"the operating system starts":  {"6:boot.address 4:install.success", api.NodeBooted, 4, "installed, no answer to pings yet"},
 		"the operating system fails":   {"9:boot.address 7:install.success", api.NodeStalled, 7, "installed, but no answer to pings for 7 min"},
-		"crashes after each boot":      {"40:boot.address 38:install.success 37:up 35:boot.address 33:install.success 32:up 30:boot.address 28:install.success 27:up 26:down", api.NodeLooping, 40, "3 boots, the previous boot ended at install.success"},
+		"crashes after each boot":      {"45:boot.address 43:install.success 42:up 40:boot.address 38:install.success 37:up 35:boot.address 33:install.success 32:up 30:boot.address 28:install.success 27:up 26:down", api.NodeLooping, 45, "4 boots, the previous boot ended at install.success"},
 		"crashes during the boot":      {"30:boot.address 29:boot.request 20:boot.address 19:boot.request 10:boot.address 9:boot.request 1:boot.address", api.NodeLooping, 30, "4 boots, the previous boot ended at boot.request"},
 		"up in the meantime":           {"50:boot.address 49:install.success 48:up 35:boot.address 30:install.success 3:boot.address 1:boot.request", api.NodeBooting, 3, ""},
 		"stable after three boots":     {"50:boot.address 48:install.success 40:boot.address 38:install.success 30:boot.address 28:install.success 27:up", api.NodeUp, 27, ""},

@@ -44,15 +44,25 @@ func (l *Loops) Of(n *inventory.Node, s *inventory.Status) []inventory.Boot {
 		return nil
 	}
 	loop = l.unintended(n, s, loop)
-	if len(loop) < loopBoots || l.hasEnded(loop) {
-		return nil
-	}
-	// A boot that reaches the operating system counts only after its end: people restart a working node, too.
-	isUp := func(b inventory.Boot) bool { return boothistory.Reached(b, inventory.StageUp) }
-	if last := len(loop) - 1; last < loopBoots && slices.ContainsFunc(loop[:last], isUp) && loop[last].Last() != inventory.StageDown {
+	if len(loop) < loopBoots || l.hasEnded(loop) || mayBeByHand(loop) {
 		return nil
 	}
 	return loop
+}
+
+// mayBeByHand reports whether a person may have caused the boots: the system still comes up, and has ended at most loopBoots times
+// since it first did. The heads cannot tell the command reboot from a crash.
+func mayBeByHand(boots []inventory.Boot) bool {
+	isUp := func(b inventory.Boot) bool { return boothistory.Reached(b, inventory.StageUp) }
+	if !slices.ContainsFunc(boots[len(boots)-loopBoots:], isUp) {
+		return false
+	}
+	last := len(boots) - 1
+	ends := last - slices.IndexFunc(boots, isUp)
+	if boots[last].Last() == inventory.StageDown {
+		ends++
+	}
+	return ends <= loopBoots
 }
 
 // unintended returns the last intended boot and the boots after it.
