@@ -63,7 +63,7 @@ var mayImport = map[string][]string{
 	"agent/observe":             {"agent/mesh", "api", "boot", "internal/node/boothistory", "inventory"},
 	"agent/metrics":             {"agent/mesh", "agent/observe", "agent/status", "api", "boot", "inventory"},
 	"agent/nodes":               {"agent/config", "agent/identity", "agent/images", "agent/mesh", "agent/metrics", "agent/observe", "agent/power", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "fsm", "internal/node/hardware", "internal/install/plan", "internal/node/nodeconfig", "internal/node/nodestate", "inventory", "netguard"},
-	"diagnosis":                 {"internal/settings/present", "internal/settings/erasure", "internal/node/canary", "api", "boot", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/install/plan", "internal/node/nodeconfig", "internal/node/nodestate", "internal/node/reach", "internal/node/reserved", "inventory"},
+	"diagnosis":                 {"internal/settings/present", "internal/settings/erasure", "internal/node/canary", "api", "boot", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/install/plan", "internal/node/nodeconfig", "internal/node/nodestate", "internal/node/reach", "internal/node/reserved", "internal/node/topology", "inventory"},
 	"internal/node/reach":       {"boot", "internal/node/boothistory", "internal/node/nodestate", "internal/settings/render", "inventory"},
 	"agent/doctor":              {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "internal/install/rawip", "internal/settings/faults", "inventory"},
 	"agent/why":                 {"api", "diagnosis", "inventory"},

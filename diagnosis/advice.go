@@ -8,6 +8,7 @@ import (
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/inventory"
 )
 
 // Short names for the tables of the rules.
@@ -85,6 +86,14 @@ func (n *node) advise(all remedies, nodes string) (list remedies) {
 		list = remedies{try(showNode(n), "show the settings and the last boots of the node")}
 	}
 	return append(list, harmful...)
+}
+
+// adviseUnlike returns the commands of a rule for nodes that need not be alike. The commands name only the nodes with a BMC.
+func (s *site) adviseUnlike(r *rule, m *match, nodes []string) remedies {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !s.byName[name].hasBMC() })
+	all := m.with("nodes", inventory.CompressHostlist(nodes)).remedies(r)
+	all = slices.DeleteFunc(all, func(c finding.Advice) bool { return c.Has(needsBMC) && len(nodes) == 0 })
+	return s.withErasures(all, nodes)
 }
 
 // withErasures adds to the remedies that restart nodes what these boots erase. The nodes need not be alike.

@@ -446,7 +446,7 @@ func (n *node) bmcError(silent bool) *match {
 	if !asked || answer.Error == "" || answer.Silent != silent || answer.Power != "" {
 		return nil
 	}
-	if answer.Slow || hasNewCertificate(n) != nil || lacksSystem(n) != nil {
+	if answer.Slow || hasNewCertificate(n) != nil || lacksSystem(n) != nil || lacksPower(n) != nil {
 		return nil
 	}
 	m := because()

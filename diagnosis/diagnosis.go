@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/topology"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
@@ -114,6 +115,9 @@ func (s *site) add(r *rule, n *node, m *match) {
 	for _, c := range m.remedies(r) { // nodes share a finding only if the same commands help, and erase the same
 		key += "\n" + c.Command + n.erasedBy(c)
 	}
+	if m.outage != nil {
+		key = fmt.Sprint(r.name, m.outage.start)
+	}
 	f, ok := s.byCause[key]
 	if !ok {
 		f = &draft{rule: r, match: m, first: n}
@@ -148,13 +152,21 @@ func (s *site) complete(f *draft) api.Finding {
 	symptom := f.first.Name + " " + f.first.symptom()
 	out.Evidence = append([]string{symptom}, m.evidence...)
 	out.Output = m.output
-	if text := s.common(all); text != "" {
-		out.Evidence = append(out.Evidence, text)
+	if name := s.common(all, (*node).switchName); name != "" {
+		out.Evidence = append(out.Evidence, fmt.Sprintf("all %d nodes are at switch %s", len(all), name))
+	}
+	if tag := s.common(all, (*node).rackTag); tag != "" {
+		out.Evidence = append(out.Evidence, fmt.Sprintf("all %d nodes have the tag %s", len(all), tag))
 	}
 	if total := s.Inventory.Count("node"); s.selected != nil && !r.apart && len(s.nodes) >= maxCompared && len(s.nodes) < total {
 		out.Evidence = append(out.Evidence, fmt.Sprintf("%d of %d nodes were compared: luna why lists all nodes with this problem", len(s.nodes), total))
 	}
-	advice := slices.Concat(f.first.byHand(r), m.remedies(r), f.first.addChanges(&out, r, m))
+	reverts := f.first.addChanges(&out, r, m)
+	if m.outage != nil {
+		out.Remedies = published(append(s.adviseUnlike(r, m, f.Nodes), reverts...))
+		return out
+	}
+	advice := slices.Concat(f.first.byHand(r), m.remedies(r), reverts)
 	out.Remedies = published(f.first.advise(advice, m.values.Command("{nodes}")))
 	return out
 }
@@ -196,22 +208,29 @@ func (n *node) symptom() string {
 	return "is booting"
 }
 
-// common returns the switch of all nodes in a finding. A single switch is often the cause of a problem of several nodes.
-func (s *site) common(names []string) string {
-	const few = 3 // two nodes are often at the same switch by chance
-	if len(names) < few {
+// several is the number of nodes that seldom share a place or a time by chance.
+const several = 3
+
+// common returns the place of all nodes in a finding, or "". A single switch or rack is often the cause of a problem of several nodes.
+func (s *site) common(names []string, placeOf func(*node) string) string {
+	first := placeOf(s.byName[names[0]])
+	if len(names) < several || slices.ContainsFunc(names, func(name string) bool { return placeOf(s.byName[name]) != first }) {
 		return ""
 	}
-	first := s.byName[names[0]].Switch
-	w, ok := s.Inventory.SwitchByID(first)
-	if !ok || slices.ContainsFunc(names, func(name string) bool { return s.byName[name].Switch != first }) {
-		return ""
+	if !slices.ContainsFunc(s.nodes, func(n *node) bool { return placeOf(n) != first }) {
+		return "" // the whole cluster is there
 	}
-	if !slices.ContainsFunc(s.nodes, func(n *node) bool { return n.Switch != first }) {
-		return "" // the whole cluster is at the switch
-	}
-	return fmt.Sprintf("all %d nodes are at switch %s", len(names), w.Name)
+	return first
 }
+
+func (n *node) switchName() string {
+	if w, ok := n.site.Inventory.SwitchByID(n.Switch); ok {
+		return w.Name
+	}
+	return ""
+}
+
+func (n *node) rackTag() string { return topology.RackTag(n.Node) }
 
 // urgency returns the position of a finding in the list.
 func urgency(f api.Finding) int {

@@ -262,6 +262,7 @@ var scenes = []scene{
 	}},
 	{rule: "boots-from-disk", state: api.NodeNew, facts: stranger("52:54:00:00:00:10"), events: []api.Event{{Type: api.EventDHCP, Network: "cluster", Address: address, Accepted: true}}},
 	{rule: "stopped-answering", state: api.NodeDown, reports: stages(boot.StageSuccess)},
+	{rule: "no-power", state: api.NodeDown, reports: stages(boot.StageSuccess), facts: power(noAnswer)},
 	{rule: "never-up", reports: stages(boot.StageSuccess)},
 	{rule: "never-up", document: `{"groups": {"compute": {"bmcsetup": "", "interfaces": {"ib0": {"4": "storage"}}}}}`, reports: stages(boot.StageSuccess)},
 	{rule: "no-ssh", state: api.NodeUp, reports: stages(boot.StageSuccess), facts: refusesPort22()},

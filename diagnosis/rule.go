@@ -52,6 +52,7 @@ type match struct {
 	fields   string          // in addition to rule.fields
 	paths    []string        // if set, only the changes of these files can be the cause
 	useless  string          // command of the rule that does not help in this case
+	outage   *outage         // if set, its nodes share the finding, however they differ
 }
 
 // Settings that determine the same part of a boot: see rule.fields.

@@ -60,6 +60,7 @@ type node struct {
 	network    *inventory.Network // of the boot interface; nil if there is none
 	image      *inventory.OSImage // nil if the group has none
 	events     []api.Event        // requests and reports of the machine, the newest last
+	outage     *outage            // nil unless the node has fallen silent
 
 	systemRequest api.Event // last DHCP request of an operating system; zero if there is none
 }
@@ -114,12 +115,13 @@ func newSite(f Facts) *site {
 			s.atPort[at] = append(s.atPort[at], n.Name)
 		}
 	}
+	s.findOutages()
 	s.changes = reach.NewLog(f.Inventory)
 	for _, e := range f.Events {
 		switch n, ok := s.byName[e.Node]; {
 		case ok && e.Type == api.EventDHCP && e.Firmware == "" && !e.Failed:
 			n.systemRequest = e
-		case ok && isStep(e):
+		case ok && isStep(e) && !s.end(e).Before(n.status.SwitchedOn): // a restart has ended the earlier boot
 			n.events = append(n.events, e)
 		}
 	}

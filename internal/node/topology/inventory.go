@@ -10,11 +10,16 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Rack returns the switch of a node, else its first tag that begins with "rack" in any case, else "".
+// Rack returns the switch of a node, or else its [RackTag].
 func Rack(inv *inventory.Inventory, n *inventory.Node) string {
 	if s, ok := inv.SwitchByID(n.Switch); ok {
 		return s.Name
 	}
+	return RackTag(n)
+}
+
+// RackTag returns the first tag of a node that begins with "rack" in any case, or "".
+func RackTag(n *inventory.Node) string {
 	for _, tag := range n.Tags {
 		if strings.HasPrefix(strings.ToLower(tag), "rack") {
 			return tag
