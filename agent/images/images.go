@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clustervision/luna/agent/checks"
@@ -31,9 +32,10 @@ type Images struct {
 	swarm   *swarm.Swarm
 	tracker *swarm.Tracker
 
-	packing sync.Mutex // held while artifacts are packed or removed
-	testing sync.Mutex // held by a job with a test
-	tracked sync.Map   // SHA-256 by info hash, of the artifacts that this head seeds or fetches
+	packing  sync.Mutex             // held while artifacts are packed or removed
+	building atomic.Pointer[string] // name of the osimage whose pack holds packing
+	testing  sync.Mutex             // held by a job with a test
+	tracked  sync.Map               // SHA-256 by info hash, of the artifacts that this head seeds or fetches
 }
 
 // New opens the store and the swarm.

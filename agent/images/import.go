@@ -161,10 +161,10 @@ func (j *treeJob) packAndCommit(ctx context.Context, inv *inventory.Inventory, o
 	if err != nil {
 		return last, err
 	}
-	if !j.lockPacking(ctx, j.progress) { // without a time limit, because a refusal would waste the download
+	if !j.lockPacking(ctx, j.name, j.progress) {
 		return last, context.Cause(ctx)
 	}
-	defer j.packing.Unlock()
+	defer j.unlockPacking()
 	err = p.run(ctx, api.PackRequest{Test: test}, origin, func(d lineage.Decision) error {
 		last, err = j.commit(ctx, d.Origin, change, d.Command)
 		p.recordTest(ctx)

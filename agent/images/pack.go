@@ -38,9 +38,6 @@ import (
 	"github.com/clustervision/luna/swarm"
 )
 
-// cleanupTime is the time for which a pack waits for the end of an interrupted pack, or for the removal of artifacts.
-const cleanupTime = 15 * time.Second
-
 // Pack makes a new version of an osimage from the tree on the local head. Published versions never change, and
 // nodes can boot during a pack.
 func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r api.PackRequest, progress func(api.JobEvent)) error {
@@ -50,12 +47,10 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 	if err := checkComment(name, r.Comment); err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, cleanupTime)
-	defer cancel()
-	if !i.lockPacking(limited, func(api.JobEvent) {}) { // after an event, a refusal would have the HTTP status 200
-		return inventory.Errorf(inventory.KindRefused, "osimage", name, "head '%s' is building an image already: wait until it is done", i.mesh.Name)
+	if !i.lockPacking(ctx, name, progress) {
+		return context.Cause(ctx)
 	}
-	defer i.packing.Unlock()
+	defer i.unlockPacking()
 	_ = i.mesh.CatchUp(ctx) // the state machine refuses a pack that has missed a version
 	inv := i.mesh.View()
 	o, ok := inv.OSImage(name)
@@ -88,15 +83,26 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 	})
 }
 
-// lockPacking waits for the lock packing. The result is false if ctx ends first.
-func (i *Images) lockPacking(ctx context.Context, progress func(api.JobEvent)) bool {
+// lockPacking waits for the lock packing, and names each build for which it waits. The result is false if ctx ends first. The short
+// removal of artifacts causes no event, because a refusal after an event has the HTTP status 200.
+func (i *Images) lockPacking(ctx context.Context, osimage string, progress func(api.JobEvent)) bool {
+	var named *string
 	for !i.packing.TryLock() {
-		progress(api.JobEvent{Phase: "waiting for another build on this head"})
+		if other := i.building.Load(); other != nil && other != named {
+			progress(api.JobEvent{Phase: "waiting", Message: fmt.Sprintf("head '%s' is building osimage '%s', and this build starts afterwards", i.mesh.Name, *other)})
+			named = other
+		}
 		if !mesh.Sleep(ctx, 200*time.Millisecond) {
 			return false
 		}
 	}
+	i.building.Store(&osimage)
 	return true
+}
+
+func (i *Images) unlockPacking() {
+	i.building.Store(nil)
+	i.packing.Unlock()
 }
 
 // newPacker checks the settings of an osimage, and finds the kernel in its tree.
