@@ -272,3 +272,20 @@ func TestChangesOfOrdersMaskSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusListsWaitingNetbootEntries(t *testing.T) {
+	s := newNetbootSite(t)
+	s.luna("netboot set tool after=osimage")
+	_, before := s.try("status --check")
+	s.luna("node netboot n[1-2] tool")
+	out, after := s.try("status --check")
+	if !strings.Contains(out, "netboot entry 'tool' waits for the next boot of n[1-2].") || after != before {
+		t.Errorf("exit status %d, and %d before:\n%s", after, before, out)
+	}
+	s.restart(startsTool)
+	s.prints("status", "waits for the next boot of n2.")
+	s.luna("node netboot n2 --cancel")
+	if out := s.luna("status"); strings.Contains(out, "waits for the next boot") {
+		t.Errorf("no selection is left:\n%s", out)
+	}
+}

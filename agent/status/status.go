@@ -155,6 +155,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 		failedChanges(inv, now), failedRedeployments(inv), problems, expiringCredentials(inv, now))
 	s.Advice = append([]string{}, advice...)
 	s.Advice = append(s.Advice, reserved.Status(inv)...)
+	s.Advice = append(s.Advice, waitingNetboots(inv)...)
 	return s, nil
 }
 
