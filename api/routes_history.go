@@ -28,13 +28,14 @@ type Entry struct {
 	UndoneBy  uint64    `json:"undone_by" doc:"number of the entry with the undo; 0 if the change was not undone"`
 	Forgotten bool      `json:"forgotten" doc:"the log has deleted the changes of the entry, to make room for new entries"`
 	Changes   []Change  `json:"changes,omitempty" doc:"changed objects; only in the answer for a single entry"`
+	Automatic bool      `json:"automatic,omitempty" doc:"Luna has made the change itself, without the command of a person"`
 	Undoable  bool      `json:"undoable,omitempty" doc:"only with check_undo: a dry run of the undo has succeeded"`
 }
 
 func entryOf(e *inventory.Entry) Entry {
 	return Entry{
 		ID: e.ID, At: e.At, By: e.By, From: e.From, Verb: e.Verb, Objects: e.Objects,
-		UndoneBy: e.UndoneBy, Forgotten: e.Forgotten,
+		UndoneBy: e.UndoneBy, Forgotten: e.Forgotten, Automatic: e.Automatic,
 	}
 }
 

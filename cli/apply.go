@@ -300,7 +300,8 @@ func diffCommand(a *app) *cobra.Command {
 		Use:   "diff [ID | -f FILE]",
 		Short: "Show the changes of a YAML file or of a log entry",
 		Long: `Show the changes that luna apply would make with a YAML file (-f FILE), or the changes
-of an entry in luna log (ID). Without an argument, show the newest entry.
+of an entry in luna log (ID). Without an argument, show the entry that luna undo would
+revert: the newest one that a person has caused.
 
 Objects with the same changes are grouped: first the names as a hostlist, then each
 field with the old and the new value. The value '-' means that the field is unset. A

@@ -10,6 +10,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -63,7 +64,7 @@ func (s *session) tellSync() {
 // newest is an alias for the ID of the newest change.
 const newest = "last"
 
-// changeID returns the ID in the arguments, or the ID of the newest change.
+// changeID returns the ID in the arguments, or the ID of the newest change that a person has caused.
 func (s *session) changeID(ctx context.Context) (uint64, error) {
 	if s.name != "" && s.name != newest {
 		id, err := strconv.ParseUint(s.name, 10, 64)
@@ -73,13 +74,20 @@ func (s *session) changeID(ctx context.Context) (uint64, error) {
 		return id, nil
 	}
 	entries, err := s.Log(ctx, "", "", 1)
+	if err == nil && len(entries) > 0 && entries[0].Automatic {
+		entries, err = s.Log(ctx, "", "", 0)
+	}
 	if err != nil {
 		return 0, err
 	}
-	if len(entries) == 0 {
-		return 0, refusef("log", "", "the log has no change yet")
+	i := slices.IndexFunc(entries, func(e api.Entry) bool { return !e.Automatic })
+	if i < 0 {
+		return 0, refusef("log", "", "the log has no change yet that a person has made")
 	}
-	return entries[0].ID, nil
+	if i > 0 {
+		s.note("skipped %s that Luna has made itself: see `luna log`", plural.Count(i, "newer change", "newer changes"))
+	}
+	return entries[i].ID, nil
 }
 
 // showChanges prints the differences. Without differences showChanges prints a note on stderr.

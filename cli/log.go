@@ -118,7 +118,8 @@ func undoCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "undo [ID]",
 		Short: "Revert a change",
-		Long: `Revert the change with this ID in luna log. Without an ID, revert the newest change.
+		Long: `Revert the change with this ID in luna log. Without an ID, revert the newest change
+that a person has caused, and skip those that Luna has made itself.
 An undo is also a change, so a second luna undo reverts the undo. To go further back, run
 luna undo ID for each earlier change, the newest first. An undo is refused if a later change affected the same data: undo the
 later change first.
@@ -169,7 +170,7 @@ func explainUndo(ctx context.Context, s *session, e api.Entry) {
 	}
 	further := "to go further back, use `luna undo ID` with an ID from `luna log`"
 	entries, _ := s.Log(ctx, "", "", searched) // only for the hint
-	isEarlier := func(o api.Entry) bool { return o.ID < e.ID && o.UndoneBy == 0 && !reverts(o, entries) }
+	isEarlier := func(o api.Entry) bool { return o.ID < e.ID && o.UndoneBy == 0 && !o.Automatic && !reverts(o, entries) }
 	if i := slices.IndexFunc(entries, isEarlier); i >= 0 {
 		if _, err := s.dry().Undo(ctx, entries[i].ID); err == nil {
 			further += "; the one before is " + view.Described(entries[i])

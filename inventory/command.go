@@ -82,6 +82,8 @@ type Envelope struct {
 type Asker struct {
 	By   string `json:"by,omitempty"`   // name of a credential, a user or a head
 	From string `json:"from,omitempty"` // IP address, or the head whose local socket was used
+	// Automatic marks a command that no person has caused, not even through a rollout or the boot menu.
+	Automatic bool `json:"automatic,omitempty" since:"11"`
 }
 
 type wireEnvelope struct {
@@ -155,6 +157,7 @@ func (e Envelope) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	e.Automatic = e.Automatic && e.Version >= FormatAutomatic
 	w := wireEnvelope{Envelope: e, Type: verb, Body: body}
 	if err := w.pack(); err != nil {
 		return nil, fmt.Errorf("encode command %s: %w", verb, err)

@@ -72,6 +72,7 @@ const (
 	FormatMinimalMoves   = 10 // addresses inside the new prefix of a network stay
 
 	FormatStaging         = 11 // staged osimages; a turn holds its version; the heads keep the versions that were proven last
+	FormatAutomatic       = 11 // the log marks the changes that no person has caused
 	FormatVersionContents = 11 // an image version has a comment and a list of its packages
 	FormatMaintenance     = 11 // a node can be in maintenance
 )

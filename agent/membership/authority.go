@@ -110,7 +110,7 @@ func (a *Authority) Admit(ctx context.Context, r api.AdmitRequest) (api.AdmitRep
 	if err := checkPorts(ctx, m.Name, r); err != nil {
 		return api.AdmitReply{}, err
 	}
-	err = m.Do(ctx, m.Self(), inventory.AdmitHead{
+	err = m.Do(ctx, m.ForPerson(), inventory.AdmitHead{
 		Invite: r.InviteID, Secret: pki.HashSecret(secret),
 		Head: inventory.Head{
 			Name: r.Name, Address: r.Address, Addresses: r.Addresses, APIPort: r.Ports.API, RaftPort: r.Ports.Raft,

@@ -78,7 +78,7 @@ func insist(ctx context.Context, m *mesh.Mesh, c inventory.Command, done func() 
 		if done() {
 			return true
 		}
-		res, err := m.ProposeFormat(ctx, m.Self(), c, inventory.FormatVersion)
+		res, err := m.ProposeFormat(ctx, m.ForPerson(), c, inventory.FormatVersion)
 		if err == nil {
 			err = res.Into(nil)
 		}

@@ -134,7 +134,10 @@ func (m *Mesh) Caller(r *http.Request) api.Caller { return m.access.caller(r) }
 func (m *Mesh) State() State { return m.Monitor.State() }
 
 // Self returns the author of changes by the local head.
-func (m *Mesh) Self() inventory.Asker { return inventory.Asker{By: m.Name} }
+func (m *Mesh) Self() inventory.Asker { return inventory.Asker{By: m.Name, Automatic: true} }
+
+// ForPerson is [Mesh.Self] for a change that the command of a person has caused. A plain luna undo does not skip it.
+func (m *Mesh) ForPerson() inventory.Asker { return inventory.Asker{By: m.Name} }
 
 // Run keeps the connection to the remote heads until ctx ends. The peer runs separately, because the peer
 // stops later.

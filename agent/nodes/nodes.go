@@ -134,7 +134,7 @@ func (s *Server) bindMAC(ctx context.Context, node string, mac inventory.MAC, fr
 }
 
 func (s *Server) startNetboot(ctx context.Context, c inventory.StartNetboot, from netip.Addr) error {
-	return s.mesh.Do(ctx, inventory.Asker{By: "boot", From: from.String()}, c)
+	return s.mesh.Do(ctx, inventory.Asker{By: "boot", From: from.String(), Automatic: true}, c)
 }
 
 // findLoaders looks for the installed iPXE loaders.

@@ -18,7 +18,7 @@ func newTurns(m *mesh.Mesh) *canary.Head {
 			}
 			return m.View(), m.Clocks.Now().UTC(), nil
 		},
-		Commit: func(ctx context.Context, c inventory.Command) error { return m.Do(ctx, m.Self(), c) },
+		Commit: func(ctx context.Context, c inventory.Command) error { return m.Do(ctx, m.ForPerson(), c) },
 	}
 }
 

@@ -50,7 +50,7 @@ func (s *Switches) Assign(ctx context.Context, mac inventory.MAC) bool {
 	if d.Node == "" {
 		return false
 	}
-	by := inventory.Asker{By: "switch " + d.place.Switch, From: "port " + d.place.Name}
+	by := inventory.Asker{By: "switch " + d.place.Switch, From: "port " + d.place.Name, Automatic: true}
 	if err := s.mesh.Do(ctx, by, d.ClaimNode); err != nil {
 		s.mesh.Log.Warn("cannot assign a machine to the node of its switch port", "node", d.Node, "mac", mac, "err", err)
 		return false
