@@ -13,12 +13,14 @@ type rowColumn struct {
 	isEmpty rowTest                 // nil if every row has a value
 }
 
+var rowStates = append(slices.Clone(NodeStates), outOfService)
+
 var rowColumns = map[string]rowColumn{
 	"name":    {compare: func(a, b *NodeRow) int { return inventory.Natural(a.Name, b.Name) }},
 	"group":   {compare: func(a, b *NodeRow) int { return inventory.Natural(a.Group, b.Group) }},
 	"osimage": {compare: func(a, b *NodeRow) int { return inventory.Natural(a.OSImage, b.OSImage) }},
 	"state": {compare: func(a, b *NodeRow) int {
-		return slices.Index(NodeStates, a.State) - slices.Index(NodeStates, b.State)
+		return slices.Index(rowStates, a.State) - slices.Index(rowStates, b.State)
 	}},
 	"version": {
 		compare: func(a, b *NodeRow) int { return cmp.Compare(a.Version, b.Version) },
@@ -31,6 +33,14 @@ var rowColumns = map[string]rowColumn{
 	"mac": {
 		compare: func(a, b *NodeRow) int { return cmp.Compare(a.MACs[0], b.MACs[0]) },
 		isEmpty: func(r *NodeRow) bool { return len(r.MACs) == 0 },
+	},
+	"tags": {
+		compare: func(a, b *NodeRow) int { return slices.CompareFunc(a.Tags, b.Tags, inventory.Natural) },
+		isEmpty: func(r *NodeRow) bool { return len(r.Tags) == 0 },
+	},
+	"comment": {
+		compare: func(a, b *NodeRow) int { return inventory.Natural(a.Comment, b.Comment) },
+		isEmpty: func(r *NodeRow) bool { return r.Comment == "" },
 	},
 }
 

@@ -18,14 +18,16 @@ var searchTerm = lazyregexp.New(`(?:[^\s,\[]|\[[^\]]*\]?)+`)
 // rowTest reports whether a search finds a row.
 type rowTest func(*NodeRow) bool
 
-// parseSearch returns a test for the rows that match any term of a search. Unlike a selection of nodes, a search ignores the case,
-// accepts a part of a name or an address, and may find nothing.
+// parseSearch returns a test for the rows that match any term of a search, or have the whole text in a remark. Unlike a selection of
+// nodes, a search ignores the case, accepts a part of a name or an address, and may find nothing.
 func parseSearch(text string) (rowTest, error) {
 	terms := searchTerm.FindAllString(strings.ToLower(text), -1)
 	if len(terms) == 0 {
 		return func(*NodeRow) bool { return true }, nil
 	}
-	var tests []rowTest
+	phrase := strings.ToLower(strings.TrimSpace(text))
+	hasPhrase := func(remark string) bool { return strings.Contains(strings.ToLower(remark), phrase) }
+	tests := []rowTest{func(r *NodeRow) bool { return hasPhrase(r.Maintenance) || hasPhrase(r.Comment) }}
 	var hostlists []string
 	for _, term := range terms {
 		test, isAddress := addressTest(term)

@@ -18,19 +18,24 @@ type NodeTable struct {
 	Counts   map[string]int `json:"counts" doc:"number of nodes in each state that pass the other filters"`
 	Groups   []string       `json:"groups" doc:"groups that have nodes"`
 	OSImages []string       `json:"osimages" doc:"osimages of these groups"`
+	Tags     []string       `json:"tags" doc:"tags that nodes have"`
 	Rows     []NodeRow      `json:"rows" doc:"at most 100 nodes"`
 }
 
 // NodeRow is a node in a [NodeTable].
 type NodeRow struct {
 	Name      string           `json:"name"`
-	State     string           `json:"state" doc:"as in /v1/states"`
+	State     string           `json:"state" doc:"as in /v1/states, or maintenance"`
 	Group     string           `json:"group"`
 	OSImage   string           `json:"osimage"`
 	Version   string           `json:"version,omitempty" doc:"image version of the last boot; for a local boot, the installed version"`
 	Outdated  bool             `json:"outdated,omitempty" doc:"the node does not run its target version"`
 	Addresses []NodeRowAddress `json:"addresses,omitempty" doc:"those of BOOTIF first, and those of the BMC last"`
 	MACs      []inventory.MAC  `json:"macs,omitempty" doc:"the fields mac and other_macs of the node"`
+
+	Tags        []string `json:"tags,omitempty"`
+	Comment     string   `json:"comment,omitempty"`
+	Maintenance string   `json:"maintenance,omitempty" doc:"reason why the node is out of service"`
 }
 
 // NodeRowAddress is an IP address in a [NodeRow].
@@ -42,17 +47,18 @@ type NodeRowAddress struct {
 const rowsPerPage = 100
 
 type nodeTableQuery struct {
-	Search  string `query:"search" maxLength:"1000" doc:"a part of a name or an address; or a list of hostlists, patterns with * and ?, IP addresses, subnets and MAC addresses"`
+	Search  string `query:"search" maxLength:"1000" doc:"a part of a name, an address, a comment or a reason for maintenance; or a list of hostlists, patterns with * and ?, IP addresses, subnets and MAC addresses"`
 	State   string `query:"state" doc:"only nodes in this state"`
 	Group   string `query:"group" doc:"only nodes of this group"`
 	OSImage string `query:"osimage" doc:"only nodes with this osimage"`
-	Sort    string `query:"sort" enum:"name,state,group,osimage,version,address,mac" default:"name" doc:"column to sort by; the most urgent state is the first"`
+	Tag     string `query:"tag" doc:"only nodes with this tag"`
+	Sort    string `query:"sort" enum:"name,state,group,osimage,version,address,mac,tags,comment" default:"name" doc:"column to sort by; the most urgent state is the first"`
 	Order   string `query:"order" enum:"asc,desc" default:"asc" doc:"nodes without a value are the last in both orders"`
 	Page    int    `query:"page" minimum:"1" default:"1" doc:"number of the page"`
 }
 
 func (s *server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[NodeTable], error) {
-	states := s.briefStates(ctx, nil)
+	states := withMaintenance(s.briefStates(ctx, nil))
 	table, err := q.table(nodeRowsOf(backend(ctx).View(), states))
 	return &body[NodeTable]{table}, err
 }
@@ -67,6 +73,10 @@ func nodeRowsOf(inv *inventory.Inventory, states []NodeState) []NodeRow {
 		}
 		g := renderer.group(n.Group)
 		row := NodeRow{Name: n.Name, State: s.State, Group: g.name, OSImage: g.osimage, Version: s.Version, Outdated: s.Outdated}
+		row.Tags, row.Maintenance = n.Tags, n.Maintenance
+		if n.Comment != nil {
+			row.Comment = *n.Comment
+		}
 		row.Addresses = rowAddressesOf(inv, n, g.interfaces)
 		if n.MAC != "" {
 			row.MACs = append([]inventory.MAC{n.MAC}, n.OtherMACs...)
@@ -103,14 +113,18 @@ func (q *nodeTableQuery) table(rows []NodeRow) (NodeTable, error) {
 		return NodeTable{}, inventory.Errorf(inventory.KindInvalid, "", "", "%v", err)
 	}
 	t := NodeTable{Total: len(rows), Counts: map[string]int{}, Rows: []NodeRow{}}
-	groups, images := map[string]bool{}, map[string]bool{}
+	groups, images, tags := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	passes := func(filter, value string) bool { return filter == "" || filter == value }
 	var matching []*NodeRow
 	for i := range rows {
 		r := &rows[i]
 		groups[r.Group] = true
 		images[r.OSImage] = true
-		if !passes(q.Group, r.Group) || !passes(q.OSImage, r.OSImage) || !found(r) {
+		for _, tag := range r.Tags {
+			tags[tag] = true
+		}
+		hasTag := q.Tag == "" || slices.Contains(r.Tags, q.Tag)
+		if !passes(q.Group, r.Group) || !passes(q.OSImage, r.OSImage) || !hasTag || !found(r) {
 			continue
 		}
 		t.Counts[r.State]++
@@ -122,6 +136,7 @@ func (q *nodeTableQuery) table(rows []NodeRow) (NodeTable, error) {
 
 	t.Groups = filterChoices(groups)
 	t.OSImages = filterChoices(images)
+	t.Tags = filterChoices(tags)
 	t.Matching = len(matching)
 	t.Pages = max(1, (t.Matching+rowsPerPage-1)/rowsPerPage)
 	t.Page = min(q.Page, t.Pages)

@@ -41,13 +41,25 @@ type Overview struct {
 type OverviewRow struct {
 	Name   string   `json:"name" doc:"name of the group, the tag or the switch; empty for nodes without a tag or a switch"`
 	Nodes  []string `json:"nodes"`
-	States string   `json:"states" doc:"a letter for each node: f failed, l looping, s stalled, d down, b booting, v service, e netboot, n new, o off, i booted, u up"`
+	States string   `json:"states" doc:"a letter for each node: f failed, l looping, s stalled, d down, b booting, v service, e netboot, n new, o off, i booted, u up, m in maintenance"`
 }
 
 // stateLetters are the letters of OverviewRow.States.
 var stateLetters = map[string]byte{
 	NodeFailed: 'f', NodeLooping: 'l', NodeStalled: 's', NodeDown: 'd', NodeBooting: 'b', NodeService: 'v', NodeNew: 'n',
-	NodeOff: 'o', NodeBooted: 'i', NodeUp: 'u', NodeNetboot: 'e',
+	NodeOff: 'o', NodeBooted: 'i', NodeUp: 'u', NodeNetboot: 'e', outOfService: 'm',
+}
+
+// outOfService replaces the state of a node in maintenance on the web page, so that the node does not look broken.
+const outOfService = "maintenance"
+
+func withMaintenance(states []NodeState) []NodeState {
+	for i := range states {
+		if states[i].Maintenance != "" {
+			states[i].State = outOfService
+		}
+	}
+	return states
 }
 
 const (
@@ -69,7 +81,7 @@ func (s *server) web() {
 		if err != nil {
 			return nil, err
 		}
-		states := backend(ctx).States(ctx, nil)
+		states := withMaintenance(backend(ctx).States(ctx, nil))
 		o := overviewOf(backend(ctx).View(), states, in.By, self.Time)
 		o.Groups = progressOf(backend(ctx).View(), states, self.Time)
 		o.Head = self.Name

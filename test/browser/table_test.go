@@ -84,7 +84,7 @@ func (s story) filter() {
 	s.lists("1 of 122 nodes", "gpu1")
 	s.tab.do(s, chromedp.Reload())
 	s.lists("1 of 122 nodes", "gpu1")
-	s.tab.wait(s, `[...new FormData(document.querySelector(".filters")).values()].join() === "*1,new,gpu,"`)
+	s.tab.wait(s, `[...new FormData(document.querySelector(".filters")).values()].join() === "*1,new,gpu,,"`)
 	s.press("#clear", kb.Enter)
 	s.lists("122 nodes", "gpu2 gpu1 n120")
 }
@@ -107,7 +107,7 @@ func (s story) findNodes() {
 // keepPlace verifies the focus and the scroll position after new data, and after a visit to a node.
 func (s story) keepPlace() {
 	s.show("#/nodes?sort=group&order=desc")
-	s.press("#sort-mac", kb.Tab+kb.End+kb.ArrowUp)
+	s.press("#sort-comment", kb.Tab+kb.End+kb.ArrowUp)
 	top := evaluate[float64](s, s.tab, tableBox+".scrollTop")
 	if top == 0 {
 		s.Error("the table has not followed the focus")

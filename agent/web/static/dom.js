@@ -1,5 +1,8 @@
 // Functions that create elements.
 
+import {tableLink} from "./query.js";
+import {hostlist} from "./words.js";
+
 // el returns a new element. Children can be elements or text. Text becomes a text node, so text from nodes never becomes markup.
 export function el(tag, attributes, ...children) {
 	const e = document.createElement(tag);
@@ -46,10 +49,11 @@ export function command(text, effect = "") {
 
 export const nodeLink = name => el("a", {href: "#/node/" + encodeURIComponent(name)}, name);
 
-// nodeLinks returns links to the first nodes of a list.
+// nodeLinks returns a link to each of a few nodes. More nodes become a hostlist, which opens the table if it fits into the search.
 export function nodeLinks(names, most = 8) {
-	const links = names.slice(0, most).flatMap((name, i) => [i > 0 ? ", " : "", nodeLink(name)]);
-	return names.length > most ? [...links, ` and ${(names.length - most).toLocaleString()} more`] : links;
+	if (names.length <= most) return names.flatMap((name, i) => [i > 0 ? ", " : "", nodeLink(name)]);
+	const search = hostlist(names);
+	return [el("a", {href: search.length <= 1000 && tableLink({search})}, search)];
 }
 
 // time returns the local time of a timestamp. Earlier days have the date.

@@ -28,18 +28,19 @@ export function newFilters(change) {
 	/** @type {HTMLInputElement} */
 	const search = el("input", {
 		name: "search", type: "search", maxlength: 1000, autocapitalize: "off", autocomplete: "off", spellcheck: "false",
-		placeholder: "node[01-20], gpu*, 10.30.0.0/24 or a MAC address", "aria-describedby": "matching",
+		placeholder: "node[01-20], gpu*, 10.30.0.0/24", "aria-describedby": "matching",
 	});
 	search.value = query().get("search") ?? "";
 	/** @type {HTMLSelectElement[]} */
-	const menus = ["state", "group", "osimage"].map(name => el("select", {name}));
+	const menus = ["state", "group", "osimage", "tag"].map(name => el("select", {name}));
 	for (const menu of menus) offer(menu, []);
-	const [state, group, image] = menus;
+	const [state, group, image, tag] = menus;
 	const controls = [search, ...menus];
 	const clear = el("button", {type: "button", id: "clear"}, "Clear filters");
 	/** @type {HTMLFormElement} */
 	const form = el("form", {class: "filters", role: "search", "aria-label": "Filter the table"},
-		el("label", {}, "Name or address", search), el("label", {}, "State", state), el("label", {}, "Group", group), el("label", {}, "Image", image), clear);
+		el("label", {}, "Name, address or remark", search), el("label", {}, "State", state), el("label", {}, "Group", group),
+		el("label", {}, "Image", image), el("label", {}, "Tag", tag), clear);
 
 	const apply = () => change(Object.fromEntries(controls.map(control => [control.name, control.value])));
 	form.oninput = apply;
@@ -54,6 +55,7 @@ export function newFilters(change) {
 			offer(state, Object.values(states));
 			offer(group, table.groups);
 			offer(image, table.osimages);
+			offer(tag, table.tags);
 			for (const option of [...state.options].slice(1)) {
 				const count = table.counts[option.value] ?? 0;
 				setText(option, `${option.value} (${count.toLocaleString()})`);

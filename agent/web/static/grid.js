@@ -3,7 +3,7 @@
 import {el} from "./dom.js";
 
 // states maps the letters of the API to the names of the states, the most urgent first.
-export const states = {f: "failed", l: "looping", s: "stalled", d: "down", b: "booting", v: "service", e: "netboot", n: "new", o: "off", i: "booted", u: "up"};
+export const states = {f: "failed", l: "looping", s: "stalled", d: "down", b: "booting", v: "service", e: "netboot", n: "new", o: "off", i: "booted", u: "up", m: "maintenance"};
 
 /**
  * badge returns the square of a state.

@@ -17,6 +17,7 @@ import {counted} from "./words.js";
  * @property {Record<string, number>} counts
  * @property {string[]} groups
  * @property {string[]} osimages
+ * @property {string[]} tags
  * @property {import("./rows.js").NodeRow[]} rows
  */
 

@@ -15,10 +15,13 @@ import {badge} from "./grid.js";
  * @property {boolean} [outdated]
  * @property {{interface: string, address: string}[]} [addresses]
  * @property {string[]} [macs]
+ * @property {string[]} [tags]
+ * @property {string} [comment]
+ * @property {string} [maintenance]
  */
 
 /** The titles of the columns, by their value of the parameter sort. */
-export const columns = {name: "Name", state: "State", group: "Group", osimage: "Image", version: "Version", address: "IP addresses", mac: "MAC address"};
+export const columns = {name: "Name", state: "State", group: "Group", osimage: "Image", version: "Version", address: "IP addresses", mac: "MAC address", tags: "Tags", comment: "Comment"};
 
 /**
  * @param {NodeRow} node
@@ -31,12 +34,14 @@ function cellsOf(node) {
 	const macs = node.macs?.map(mac => el("div", {}, el("code", {}, mac)));
 	return [
 		el("th", {scope: "row"}, nodeLink(node.name)),
-		el("td", {}, badge(node.state), " ", node.state),
+		el("td", {}, badge(node.state), " ", node.state, node.maintenance && el("div", {class: "remark soft"}, node.maintenance)),
 		el("td", {}, node.group),
 		el("td", {}, node.osimage),
 		el("td", {}, version, " ", node.outdated && el("span", {class: "tag"}, "outdated")),
 		el("td", {}, addresses ? el("div", {class: "addresses"}, addresses) : missing()),
 		el("td", {}, macs ?? missing()),
+		el("td", {}, node.tags?.join(", ") ?? missing()),
+		el("td", {}, node.comment ? el("div", {class: "remark"}, node.comment) : missing()),
 	];
 }
 

@@ -143,7 +143,8 @@ const imageOf = n => n.restored ? `${n.osimage}, version: unknown since the rest
 
 // statePanel shows the state that a node has in the grid.
 const statePanel = name => panel(name, "/v1/states?names=" + encodeURIComponent(name), list => list.map(s =>
-	el("p", {id: "state"}, badge(s.state), " ", el("b", {}, s.state), s.since && ` since ${time(s.since)}`, s.reason && ": " + s.reason)), "full");
+	el("p", {id: "state"}, s.maintenance ? [badge("maintenance"), " ", el("b", {}, "In maintenance"), ` (${s.maintenance}), `] : [badge(s.state), " "],
+		el("b", {}, s.state), s.since && ` since ${time(s.since)}`, s.reason && ": " + s.reason)), "full");
 
 const nodePanel = name => panel("Settings", "/v1/nodes/" + encodeURIComponent(name), n => {
 	const addresses = Object.entries(n.interfaces).map(([i, a]) => `${i} ${Object.values(a).filter(Boolean).join(" ")}`);

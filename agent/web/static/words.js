@@ -11,6 +11,27 @@
 export const counted = (count, one, many) => `${count.toLocaleString()} ${count === 1 ? one : many}`;
 
 /**
+ * hostlist returns names in the short form that commands accept, such as c[081-120,300].
+ * @param {string[]} names
+ * @returns {string}
+ */
+export function hostlist(names) {
+	/** @type {Map<string, string[][]>} the first and the last number of each range, by the name with # for its last number */
+	const ranges = new Map();
+	for (const name of [...names].sort(new Intl.Collator("en", {numeric: true}).compare)) {
+		const [, prefix = name, number = "", suffix = ""] = name.match(/^(.*?)(\d+)(\D*)$/) ?? [];
+		const form = number ? `${prefix}#${suffix}` : name;
+		const list = ranges.get(form) ?? [];
+		const range = list.at(-1);
+		const follows = range && number === String(Number(range[1]) + 1).padStart(range[0].length, "0");
+		if (follows) range[1] = number;
+		else ranges.set(form, [...list, [number, number]]);
+	}
+	const spell = (/** @type {string[]} */ [first, last]) => first === last ? first : `${first}-${last}`;
+	return [...ranges].map(([form, list]) => form.replace("#", `[${list.map(spell)}]`)).join();
+}
+
+/**
  * An event of /v1/events.
  * @typedef {object} NodeEvent
  * @property {string} type
