@@ -12,8 +12,8 @@ const outageGap = 2 * time.Minute
 // bmcSilent is the power state of a machine whose BMC does not answer.
 const bmcSilent = "silent"
 
-// outageRule comes before the rules for the console, whose lines are older than an outage.
-var outageRule = rule{
+// outageRules come before the rules for the console, whose lines are older than an outage.
+var outageRules = []rule{{
 	name: "no-power", system: true, node: lacksPower,
 	heading: "no power or no network",
 	cause:   "the machines were up, and have fallen silent: a fuse, a power strip, a switch or a cable has failed, or somebody has unplugged them",
@@ -22,7 +22,7 @@ var outageRule = rule{
 		try("luna status", "check the heads, which may have lost their own link"),
 		try("lpower {nodes} on", "once the power is back: switch on the machines that have stayed off", restarts, needsBMC),
 	},
-}
+}}
 
 // outage describes nodes that have fallen silent at about the same time. Only some of their BMCs may have been asked.
 type outage struct {

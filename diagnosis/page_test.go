@@ -38,6 +38,7 @@ the boot erases.
 		{"Another machine at the address of a node", waitRules},
 		{"Netboot entries", netbootRules},
 		{"Settings that stop each boot", settingRules},
+		{"Power failures", outageRules},
 		{"Images from an older release", installerRules},
 		{"Secure Boot", secureBootRules},
 		{"Disk layouts", diskRules},

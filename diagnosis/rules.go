@@ -13,7 +13,7 @@ import (
 
 // rules has all rules. For each node, the first rule that applies has the cause. So a rule with strong evidence comes before a
 // rule with weak evidence.
-var rules = slices.Concat(waitRules, netbootRules, settingRules, []rule{outageRule}, installerRules, secureBootRules, diskRules, startRules, messageRules, wiringRules, requestRules, systemRules, bootRules, furtherRules, machineRules, warningRules)
+var rules = slices.Concat(waitRules, netbootRules, settingRules, outageRules, installerRules, secureBootRules, diskRules, startRules, messageRules, wiringRules, requestRules, systemRules, bootRules, furtherRules, machineRules, warningRules)
 
 const setBootOrder = "check the boot order in the firmware settings"
 
