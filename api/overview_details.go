@@ -57,6 +57,7 @@ func (g *GroupProgress) count(s NodeState, wanted string, now time.Time) {
 		g.Wanted = append(g.Wanted, wanted)
 	}
 	switch {
+	case s.Maintenance != "":
 	case isProblem(s.State):
 		g.Problems++
 	case s.State == NodeBooting || isStarting(s, now):

@@ -13,14 +13,12 @@ type rowColumn struct {
 	isEmpty rowTest                 // nil if every row has a value
 }
 
-var rowStates = append(slices.Clone(NodeStates), outOfService)
-
 var rowColumns = map[string]rowColumn{
 	"name":    {compare: func(a, b *NodeRow) int { return inventory.Natural(a.Name, b.Name) }},
 	"group":   {compare: func(a, b *NodeRow) int { return inventory.Natural(a.Group, b.Group) }},
 	"osimage": {compare: func(a, b *NodeRow) int { return inventory.Natural(a.OSImage, b.OSImage) }},
 	"state": {compare: func(a, b *NodeRow) int {
-		return slices.Index(rowStates, a.State) - slices.Index(rowStates, b.State)
+		return slices.Index(CountedStates, a.State) - slices.Index(CountedStates, b.State)
 	}},
 	"version": {
 		compare: func(a, b *NodeRow) int { return cmp.Compare(a.Version, b.Version) },

@@ -58,7 +58,7 @@ type nodeTableQuery struct {
 }
 
 func (s *server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[NodeTable], error) {
-	states := withMaintenance(s.briefStates(ctx, nil))
+	states := s.briefStates(ctx, nil)
 	table, err := q.table(nodeRowsOf(backend(ctx).View(), states))
 	return &body[NodeTable]{table}, err
 }
@@ -72,7 +72,7 @@ func nodeRowsOf(inv *inventory.Inventory, states []NodeState) []NodeRow {
 			continue // deleted a moment ago
 		}
 		g := renderer.group(n.Group)
-		row := NodeRow{Name: n.Name, State: s.State, Group: g.name, OSImage: g.osimage, Version: s.Version, Outdated: s.Outdated}
+		row := NodeRow{Name: n.Name, State: CountsAs(s), Group: g.name, OSImage: g.osimage, Version: s.Version, Outdated: s.Outdated}
 		row.Tags, row.Maintenance = n.Tags, n.Maintenance
 		if n.Comment != nil {
 			row.Comment = *n.Comment

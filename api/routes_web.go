@@ -47,19 +47,7 @@ type OverviewRow struct {
 // stateLetters are the letters of OverviewRow.States.
 var stateLetters = map[string]byte{
 	NodeFailed: 'f', NodeLooping: 'l', NodeStalled: 's', NodeDown: 'd', NodeBooting: 'b', NodeService: 'v', NodeNew: 'n',
-	NodeOff: 'o', NodeBooted: 'i', NodeUp: 'u', NodeNetboot: 'e', outOfService: 'm',
-}
-
-// outOfService replaces the state of a node in maintenance on the web page, so that the node does not look broken.
-const outOfService = "maintenance"
-
-func withMaintenance(states []NodeState) []NodeState {
-	for i := range states {
-		if states[i].Maintenance != "" {
-			states[i].State = outOfService
-		}
-	}
-	return states
+	NodeOff: 'o', NodeBooted: 'i', NodeUp: 'u', NodeNetboot: 'e', NodeMaintenance: 'm',
 }
 
 const (
@@ -81,7 +69,7 @@ func (s *server) web() {
 		if err != nil {
 			return nil, err
 		}
-		states := withMaintenance(backend(ctx).States(ctx, nil))
+		states := backend(ctx).States(ctx, nil)
 		o := overviewOf(backend(ctx).View(), states, in.By, self.Time)
 		o.Groups = progressOf(backend(ctx).View(), states, self.Time)
 		o.Head = self.Name
@@ -108,14 +96,14 @@ func overviewOf(inv *inventory.Inventory, states []NodeState, by string, now tim
 			continue // deleted a moment ago
 		}
 		o.Total++
-		o.Counts[s.State]++
+		o.Counts[CountsAs(s)]++
 		o.countBoot(s)
 		for _, name := range rowsOf(inv, n, by) {
 			if rows[name] == nil {
 				rows[name], letters[name] = &OverviewRow{Name: name}, &strings.Builder{}
 			}
 			rows[name].Nodes = append(rows[name].Nodes, s.Name)
-			letters[name].WriteByte(cmp.Or(stateLetters[s.State], '?'))
+			letters[name].WriteByte(cmp.Or(stateLetters[CountsAs(s)], '?'))
 		}
 	}
 	for name, r := range rows {
@@ -131,7 +119,7 @@ func overviewOf(inv *inventory.Inventory, states []NodeState, by string, now tim
 // countBoot counts the node if the node boots, or has finished a boot recently.
 func (o *Overview) countBoot(s NodeState) {
 	stage := s.Stage
-	switch s.State {
+	switch CountsAs(s) {
 	case NodeBooting:
 		o.Slowest = append(o.Slowest, s)
 	case NodeFailed, NodeLooping, NodeStalled:

@@ -35,6 +35,8 @@ func TestRackAndMaintenance(t *testing.T) {
 	s := newStory(t, agenttest.Mesh(t, 1)[0])
 	s.luna("node add c[081-120] -g compute tags=rack3")
 	s.luna("node add c300 -g compute tags=rack10 comment=spare")
+	s.record(inventory.Status{Stage: inventory.StageSuccess})
+	s.record(inventory.Status{Up: true, UpSince: time.Now()})
 	s.fallSilent("c[081-120]")
 	s.show("#/", "c[081-120]: down")
 	s.press(".card a[href*=search]", kb.Enter)
@@ -42,7 +44,8 @@ func TestRackAndMaintenance(t *testing.T) {
 
 	s.fallSilent("c300")
 	s.head.Do(t, inventory.Apply{Document: kit.Document(`{"nodes": {"c300": {"maintenance": "` + reason + `"}}}`)})
-	s.show("#/", "40 down", "1 maintenance")
+	s.show("#/", "40 down", "1 maintenance", "No power or no network D c[081-120]: down")
+	s.tab.wait(t, `![...document.querySelectorAll(".card")].some(card => card.textContent.match(/c300|,300/))`)
 	s.tab.wait(t, `document.querySelector("#grid .m").textContent === "M" && document.querySelector("#grid .d").textContent.length === 40`)
 	s.show("#/boot", "compute 0 of 42 0 0 40 2")
 	s.show("#/node/c300", "In maintenance ("+reason+"), down")
