@@ -32,9 +32,9 @@ type outage struct {
 	answers map[string]int // by the result of askedPower
 }
 
-// findOutages gives an outage to each node that has fallen silent.
+// findOutages gives an outage to each node in service that has fallen silent.
 func (s *site) findOutages() {
-	silent := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return !n.hasFallenSilent() })
+	silent := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return !n.hasFallenSilent() || n.InMaintenance() })
 	slices.SortFunc(silent, func(a, b *node) int { return a.state.Since.Compare(b.state.Since) })
 	var o *outage
 	for i, n := range silent {

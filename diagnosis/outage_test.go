@@ -34,7 +34,7 @@ func newRacks(t *testing.T) *cluster {
 	}
 	c.change(t, 30*time.Hour, `{"nodes": {`+strings.Join(nodes, ",")+`}}`)
 	c.change(t, 30*time.Hour, `{"groups": {"plain": {"osimage": "compute", "interfaces": {"BOOTIF": {"4": "cluster"}}}},
-		"nodes": {"c081": {"group": "plain"}, "c120": {"localboot": true}}}`)
+		"nodes": {"c081": {"group": "plain"}, "c120": {"localboot": true}, "node003": {"maintenance": "fan"}, "node004": {"maintenance": "fan"}}}`)
 	return c
 }
 
@@ -64,11 +64,12 @@ func TestOutages(t *testing.T) {
 		"a crash at the same time": {
 			down: "c[081-120,300]", bmcs: answers{"c[082-120]": noAnswer, "c300": answerOn}, want: "no-power c[081-120]; stopped-answering c300",
 		},
-		"the power is back":     {down: "c[201-600]", bmcs: answers{"c[201-264]": answerOff}, want: "power-off c[201-600]", start: "lpower c[201-600] on"},
-		"a job crashes systems": {down: "c[201-600]", bmcs: answers{"c[201-264]": answerOn}, want: "stopped-answering c[201-600]"},
-		"a crash without a BMC": {down: "c081", want: "stopped-answering c081"},
-		"only BMCs are silent":  {selected: "c[082-119]", bmcs: answers{"c[082-119]": noAnswer}, want: "bmc-silent c[082-119]"},
-		"a slow BMC":            {down: "c300", bmcs: answers{"c300": {Silent: true, Slow: true, Error: "slow"}}, want: "stopped-answering c300"},
+		"the power is back":      {down: "c[201-600]", bmcs: answers{"c[201-264]": answerOff}, want: "power-off c[201-600]", start: "lpower c[201-600] on"},
+		"a job crashes systems":  {down: "c[201-600]", bmcs: answers{"c[201-264]": answerOn}, want: "stopped-answering c[201-600]"},
+		"a crash during repairs": {down: "c081,node[003-004]", want: "stopped-answering c081"},
+		"a crash without a BMC":  {down: "c081", want: "stopped-answering c081"},
+		"only BMCs are silent":   {selected: "c[082-119]", bmcs: answers{"c[082-119]": noAnswer}, want: "bmc-silent c[082-119]"},
+		"a slow BMC":             {down: "c300", bmcs: answers{"c300": {Silent: true, Slow: true, Error: "slow"}}, want: "stopped-answering c300"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := Facts{Now: now, Inventory: c.View(), Power: answers{}}
