@@ -18,13 +18,15 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// HandlerConfig connects a Handler to its head. Only Live, Parts, RenewLease, StartNetboot, Sent and Now are optional.
+// HandlerConfig connects a Handler to its head. Only Delay, Live, Parts, RenewLease, StartNetboot, Sent and Now are optional.
 type HandlerConfig struct {
 	// View returns the current state of this head.
 	View func() *inventory.Inventory
 	// Current reports whether View is up to date. While it is not, machines are sent to the other heads,
 	// because the settings of their nodes may have changed. Current may wait for a newer state, so call View after it.
 	Current func() bool
+	// Delay returns why this head begins no installation yet, or nil. The text continues "this head".
+	Delay func() error
 	// Live reports whether a head, by name, is alive and serves nodes. Nil: all heads are.
 	Live func(head string) bool
 	// Files returns the path of an artifact by its SHA-256 in lower-case hex. ok is false if the head does not hold
@@ -98,6 +100,9 @@ type Handler struct {
 func NewHandler(c HandlerConfig) *Handler {
 	if c.Now == nil {
 		c.Now = time.Now
+	}
+	if c.Delay == nil {
+		c.Delay = func() error { return nil }
 	}
 	if c.Sent == nil {
 		c.Sent = func(*inventory.Inventory, *inventory.Node, string) {}
@@ -280,7 +285,7 @@ func unauthorized(w http.ResponseWriter, err error) {
 }
 
 func (h *Handler) plan(w http.ResponseWriter, r *http.Request) {
-	if !h.current(w) {
+	if !h.current(w) || delays(w, h.Delay()) {
 		return
 	}
 	s := h.site(remote(r))

@@ -197,6 +197,9 @@ func (h *Handler) OpenTFTP(name string, from netip.Addr) (io.ReadSeekCloser, err
 	if err != nil || kind != firstPrefix && kind != ConfigPrefix {
 		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
+	if err := h.delayOf(mac, ticket); err != nil && kind == ConfigPrefix {
+		return nil, fmt.Errorf("%s: this head %w: %w", name, err, fs.ErrNotExist)
+	}
 	s := h.site(from)
 	if kind == firstPrefix {
 		id, _ := strconv.ParseUint(networkID, 10, 64) // only with IPv6

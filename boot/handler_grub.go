@@ -31,6 +31,9 @@ func (h signedFiles) script(q signedRequest) (string, error) {
 		}
 		return render("grub-menu", menu), nil
 	case "boot.cfg":
+		if err := h.delayOf(q.mac, q.ticket); err != nil {
+			return "", fmt.Errorf("this head %w: %w", err, fs.ErrNotExist)
+		}
 		return h.bootScript(q), nil
 	}
 	_, loader := h.chain(q)

@@ -96,6 +96,9 @@ func (h *Handler) discovery(w http.ResponseWriter, r *http.Request) {
 	if q.Has("node") && !h.bind(w, r, mac) {
 		return
 	}
+	if delays(w, h.delayOf(mac, ticket)) {
+		return
+	}
 	s := h.site(remote(r))
 	n, ok := s.Inventory.NodeByMAC(mac)
 	if !ok {
@@ -224,6 +227,9 @@ func (h *Handler) install(w http.ResponseWriter, r *http.Request) {
 			h.Report(n, token.finish(Report{Stage: stage}))
 		}
 		send(w, plain, nil)
+		return
+	}
+	if installer && delays(w, h.Delay()) {
 		return
 	}
 	plan, err := s.Plan(n, "")

@@ -75,6 +75,8 @@ type TestSettings struct {
 	Now func() time.Time
 	// SNMPPort is the port of the switches. 0 means 161.
 	SNMPPort int
+	// InstallDelay is the time after its start for which a head without a leader begins no installation. 0 means three minutes.
+	InstallDelay time.Duration
 }
 
 // Defaults returns the configuration of the only agent on a machine.

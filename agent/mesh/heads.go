@@ -44,6 +44,9 @@ func (m *Mesh) Status() api.HeadStatus {
 	if err := m.Monitor.Excluded(); err != nil {
 		s.Findings = append(s.Findings, finding.New("head-excluded", err.Error(), nil))
 	}
+	if err := m.Monitor.Delay(); err != nil && m.State() == Returned {
+		s.Findings = append(s.Findings, finding.New("head-returned", err.Error(), nil))
+	}
 	for _, d := range s.Disks {
 		if text := disk.Warning(d); text != "" {
 			s.Findings = append(s.Findings, finding.HeadDisk.New(text, finding.Subjects{"path": d.Path}))

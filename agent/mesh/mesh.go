@@ -3,6 +3,7 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -98,7 +99,7 @@ func New(cfg *config.Config, machine *fsm.Machine, o Options) (*Mesh, error) {
 		log: cfg.Logger,
 	}
 	_, exists := machine.View().Cluster()
-	m.Monitor.begin(exists && id.Adopt == nil) // the state of a backup does not list the local head yet
+	m.Monitor.begin(exists && id.Adopt == nil, cmp.Or(cfg.InstallDelay, installDelay)) // the state of a backup does not list the local head yet
 	m.access.replica, m.access.members, m.access.monitor = m.Replica, m.Members, m.Monitor
 	close(opened)
 	m.divergence.apply()

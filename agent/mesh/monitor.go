@@ -28,6 +28,7 @@ type Monitor struct {
 	started      time.Time // the start, or the end of the last pause of the process
 	doubted      time.Time // the last event that makes earlier confirmations invalid: a start, a pause, or a time without a leader
 	confirmed    time.Time // the last confirmation that the state is the newest
+	delayEnd     time.Time // the end of installDelay; zero after the first confirmation
 	listed       bool      // the inventory has listed this head: if it lists it no more, the head was removed
 	removed      bool      // another head has said that this head was removed
 	keysReplaced bool
@@ -35,12 +36,13 @@ type Monitor struct {
 }
 
 // begin continues the time since the last confirmation where the last agent ended.
-func (m *Monitor) begin(member bool) {
+func (m *Monitor) begin(member bool, delay time.Duration) {
 	ago := m.record.age(m.log)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
 	m.checked, m.started, m.doubted, m.confirmed = now, now, now, now.Add(-ago)
+	m.delayEnd = now.Add(delay)
 	m.listed = member
 }
 
@@ -56,7 +58,7 @@ func (m *Monitor) State() State {
 		removed: m.removed || exists && !listed && m.listed, superseded: m.successor != "", diskFailed: diskFailed,
 		sinceCheck: time.Since(m.checked), sinceStart: time.Since(m.started), sinceContact: contact,
 		sinceConfirmed: time.Since(m.confirmed), confirmed: m.confirmed.After(m.doubted),
-		holderTimeout: m.holderTimeout, keysReplaced: m.keysReplaced,
+		delay: time.Until(m.delayEnd), holderTimeout: m.holderTimeout, keysReplaced: m.keysReplaced,
 	})
 }
 
@@ -88,6 +90,18 @@ func (m *Monitor) Excluded() error {
 		return fmt.Errorf("the cluster was recovered or restored on head '%s' without this head, which serves nobody: run `luna leave` on '%s', then it can join again", m.successor, m.name)
 	}
 	return fmt.Errorf("head '%s' was removed from the cluster and serves nobody: run `luna leave` on it, then it can join again", m.name)
+}
+
+// Delay returns why the local head begins no installation yet, and for how long, or nil.
+func (m *Monitor) Delay() error {
+	if m.State().Rights().Install {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	left := max(0, time.Until(m.delayEnd)).Truncate(time.Second)
+	return fmt.Errorf("has seen no leader since its start and may have old settings, so installations wait for up to %s more, "+
+		"or until a majority of the heads is back", left)
 }
 
 // Age returns the time since the leader has last confirmed the inventory of the local head as the newest.
@@ -179,6 +193,7 @@ func (m *Monitor) setConfirmed(at time.Time) bool {
 	valid := at.After(m.doubted) && time.Since(m.checked) <= pauseTimeout
 	if valid {
 		m.confirmed = at
+		m.delayEnd = time.Time{}
 	}
 	return valid
 }
@@ -197,7 +212,11 @@ func (m *Monitor) run(ctx context.Context, catchUp func(context.Context) error, 
 		}
 	})
 	parts.Go(func() {
+		logDelay := sync.OnceFunc(func() { m.log.Warn("this head delays installations", "reason", m.Delay()) })
 		for Sleep(ctx, contactTimeout) {
+			if m.State() == Returned {
+				logDelay()
+			}
 			var removed, keysReplaced bool
 			if m.State().IsCutOff() {
 				removed, keysReplaced = askOthers(ctx)

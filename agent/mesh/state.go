@@ -36,6 +36,9 @@ const (
 	Removed
 	// Superseded: the cluster was recovered or restored without the head.
 	Superseded
+	// Returned: the head is cut off, and has started a short time ago. It may have missed changes while it was down, so
+	// installations wait for the other heads.
+	Returned
 )
 
 // Rights are the permissions of a head in a state.
@@ -43,8 +46,8 @@ type Rights struct {
 	// KnownNodes allows DHCP answers to nodes of the inventory, UnknownMachines to every machine. Both also
 	// depend on the holder of the network.
 	KnownNodes, UnknownMachines bool
-	// Boot allows boot scripts, install plans and TFTP.
-	Boot bool
+	// Boot allows boot scripts and TFTP. Install also allows the boot scripts that can lead to a write on a disk, and install plans.
+	Boot, Install bool
 	// Newest marks an inventory confirmed by the leader. The head may then delete unneeded images, and refuse
 	// heads unknown to the inventory.
 	Newest bool
@@ -58,9 +61,10 @@ type Rights struct {
 var rights = map[State]Rights{
 	Unjoined:     {Text: "belongs to no cluster: waits for `luna cluster init` or `luna join`"},
 	CatchingUp:   {Member: true, Text: "waits for the newest state"},
-	Current:      {Member: true, Newest: true, Boot: true, KnownNodes: true, UnknownMachines: true, Text: "has the newest state"},
-	LeaderSilent: {Member: true, Newest: true, Boot: true, Text: "has the newest state"},
-	CutOff:       {Member: true, Boot: true, KnownNodes: true, Text: "without quorum: there is no leader, and nothing can be changed"},
+	Current:      {Member: true, Newest: true, Boot: true, Install: true, KnownNodes: true, UnknownMachines: true, Text: "has the newest state"},
+	LeaderSilent: {Member: true, Newest: true, Boot: true, Install: true, Text: "has the newest state"},
+	Returned:     {Member: true, Boot: true, KnownNodes: true, Text: "without quorum since its start: nothing can be changed, and installations wait"},
+	CutOff:       {Member: true, Boot: true, Install: true, KnownNodes: true, Text: "without quorum: there is no leader, and nothing can be changed"},
 	Expired:      {Member: true, Text: "without quorum for days: there is no leader, nothing can be changed, and nodes must boot from other heads"},
 	KeysReplaced: {Member: true, Text: "serves nobody: the other heads have new keys. If this head was removed, run `luna leave --force`; otherwise it receives the keys within a minute"},
 	DiskFailed:   {Member: true, Text: "cannot store the newest state"},
@@ -72,7 +76,9 @@ var rights = map[State]Rights{
 func (s State) Rights() Rights { return rights[s] }
 
 // IsCutOff reports whether the head has no contact to a leader.
-func (s State) IsCutOff() bool { return s == CutOff || s == Expired || s == KeysReplaced }
+func (s State) IsCutOff() bool {
+	return s == Returned || s == CutOff || s == Expired || s == KeysReplaced
+}
 
 // conditions are the inputs of stateOf. Durations count from the event until now.
 type conditions struct {
@@ -86,6 +92,7 @@ type conditions struct {
 	sinceConfirmed time.Duration // the last confirmation that the state is the newest
 	confirmed      bool          // nothing has made the last confirmation invalid
 
+	delay         time.Duration // the rest of installDelay
 	holderTimeout time.Duration
 	keysReplaced  bool
 }
@@ -105,6 +112,8 @@ func stateOf(c conditions) State {
 			return KeysReplaced
 		case c.sinceConfirmed >= inventory.RetiredFor:
 			return Expired
+		case c.delay > 0:
+			return Returned
 		}
 		return CutOff
 	case c.confirmed && c.sinceConfirmed <= confirmTimeout && c.sinceContact <= contactTimeout:

@@ -15,15 +15,19 @@ func TestStateOf(t *testing.T) {
 		change func(*conditions)
 		want   State
 	}{
-		"current":                            {func(*conditions) {}, Current},
-		"just started":                       {func(c *conditions) { c.confirmed = false }, CatchingUp},
-		"process paused":                     {func(c *conditions) { c.sinceCheck = pauseTimeout + 1 }, CatchingUp},
-		"process paused, and cut off":        {func(c *conditions) { c.sinceCheck, c.sinceContact = long, long }, CatchingUp},
-		"no confirmation for too long":       {func(c *conditions) { c.sinceConfirmed = confirmTimeout + 1 }, CatchingUp},
-		"leader silent":                      {func(c *conditions) { c.sinceContact = c.holderTimeout }, LeaderSilent},
-		"cut off":                            {func(c *conditions) { c.sinceContact = contactTimeout + 1 }, CutOff},
-		"cut off since the start":            {func(c *conditions) { c.sinceContact, c.confirmed = long, false }, CutOff},
-		"no leader yet after the start":      {func(c *conditions) { c.sinceContact, c.sinceStart, c.confirmed = long, time.Second, false }, CatchingUp},
+		"current":                       {func(*conditions) {}, Current},
+		"just started":                  {func(c *conditions) { c.confirmed = false }, CatchingUp},
+		"process paused":                {func(c *conditions) { c.sinceCheck = pauseTimeout + 1 }, CatchingUp},
+		"process paused, and cut off":   {func(c *conditions) { c.sinceCheck, c.sinceContact = long, long }, CatchingUp},
+		"no confirmation for too long":  {func(c *conditions) { c.sinceConfirmed = confirmTimeout + 1 }, CatchingUp},
+		"leader silent":                 {func(c *conditions) { c.sinceContact = c.holderTimeout }, LeaderSilent},
+		"cut off":                       {func(c *conditions) { c.sinceContact = contactTimeout + 1 }, CutOff},
+		"cut off since the start":       {func(c *conditions) { c.sinceContact, c.confirmed = long, false }, CutOff},
+		"no leader yet after the start": {func(c *conditions) { c.sinceContact, c.sinceStart, c.confirmed = long, time.Second, false }, CatchingUp},
+		"returned alone":                {func(c *conditions) { c.sinceContact, c.confirmed, c.delay = long, false, time.Second }, Returned},
+		"returned alone after three days": {func(c *conditions) {
+			c.sinceContact, c.sinceConfirmed, c.delay = long, inventory.RetiredFor, time.Second
+		}, Expired},
 		"cut off for three days":             {func(c *conditions) { c.sinceContact, c.sinceConfirmed = long, inventory.RetiredFor }, Expired},
 		"cut off, others have new keys":      {func(c *conditions) { c.sinceContact, c.keysReplaced = long, true }, KeysReplaced},
 		"contact again, others had new keys": {func(c *conditions) { c.keysReplaced = true }, Current},
@@ -44,13 +48,16 @@ func TestStateOf(t *testing.T) {
 
 // TestRights checks the rules behind the table of rights.
 func TestRights(t *testing.T) {
-	for s := Unjoined; s <= Superseded; s++ {
+	for s := Unjoined; s <= Returned; s++ {
 		r, ok := rights[s]
 		if !ok {
 			t.Errorf("state %d has no rights", s)
 		}
 		if r.UnknownMachines && !(r.KnownNodes && r.Newest) {
 			t.Errorf("state %d: a new lease needs the newest state", s)
+		}
+		if r.Install != (r.Boot && s != Returned) {
+			t.Errorf("state %d: only a head that has just returned boots nodes without installing them", s)
 		}
 		if r.KnownNodes && !r.Boot {
 			t.Errorf("state %d: nodes get an address and no boot script", s)

@@ -25,6 +25,9 @@ const (
 	confirmTimeout = 4 * time.Second
 	// catchUpTimeout bounds an attempt to get a confirmation.
 	catchUpTimeout = confirmTimeout / 2
+	// installDelay is the time after its start for which a head without a confirmation begins no installation. After a power
+	// failure, the other heads start within this time. All installers ask for their plan for ten minutes.
+	installDelay = 3 * time.Minute
 	// settleInterval is the time between two looks at the state by a request that waits for a confirmation.
 	settleInterval = 20 * time.Millisecond
 

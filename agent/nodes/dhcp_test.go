@@ -18,6 +18,7 @@ func TestDHCPDuty(t *testing.T) {
 		"another head, the holder has failed":    {mesh.Current, false, false, dhcp.Silent},
 		"the holder, catching up":                {mesh.CatchingUp, true, true, dhcp.Silent},
 		"the holder, leader silent":              {mesh.LeaderSilent, true, true, dhcp.Silent},
+		"returned without the holder":            {mesh.Returned, false, false, dhcp.KnownNodes},
 		"the holder, cut off":                    {mesh.CutOff, true, true, dhcp.KnownNodes},
 		"cut off from the holder too":            {mesh.CutOff, false, false, dhcp.KnownNodes},
 		"cut off, but the holder is alive":       {mesh.CutOff, false, true, dhcp.Silent},

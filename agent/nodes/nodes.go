@@ -95,7 +95,7 @@ func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 		View: s.mesh.Present, Current: func() bool { return s.mesh.Monitor.SettledState(ctx).Rights().Boot }, Live: s.mesh.Serves,
 		Files: s.images.Path, Parts: s.images.Parts, Queue: &s.queue, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
 		Torrent: s.images.Torrent, BindMAC: s.bindMAC, AssignByPort: s.ports.Assign, RenewLease: s.leases.renew,
-		StartNetboot: s.startNetboot, Report: s.reports.handle, Sent: s.sent.add, Logger: s.mesh.Log,
+		Delay: s.mesh.Monitor.Delay, StartNetboot: s.startNetboot, Report: s.reports.handle, Sent: s.sent.add, Logger: s.mesh.Log,
 	})
 	all, ctx := errgroup.WithContext(ctx)
 	all.Go(func() error { return s.http(ctx, l, s.counted(h)) })
