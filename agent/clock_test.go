@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -261,7 +262,8 @@ func TestRemovedLeaseWaitsForNoHead(t *testing.T) {
 	}
 }
 
-// TestReplacementNamesAbsentHead: a command says at once that a new machine must wait for a head, and only if it must.
+// TestReplacementNamesAbsentHead: a command says at once that a new machine must wait for a head, and only if it must. The command in
+// the message ends the wait.
 func TestReplacementNamesAbsentHead(t *testing.T) {
 	t.Parallel()
 	heads := agenttest.Mesh(t, 3)
@@ -270,10 +272,24 @@ func TestReplacementNamesAbsentHead(t *testing.T) {
 	const warning = "DHCP gives no address to node001 for up to 72 hours, because a head that is down (h3)"
 	isQuiet := func(line string) {
 		t.Helper()
-		if out := a.luna(line); strings.Contains(out, "a head that is down") {
+		if out := a.luna(line); strings.Contains(out, "a head that is") {
 			t.Errorf("%s:\n%s", line, out)
 		}
 	}
+	boots := func() {
+		inv := heads[0].View()
+		n, _ := inv.Node("node001")
+		s := inventory.Status{Node: n.ID, Machine: inv.StoredStatus(n.ID).Machine, Stage: inventory.StageAddress, Time: time.Now().UTC()}
+		heads[0].Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: n.Name, Status: s}}})
+	}
+	withheld := func(h *agenttest.Head, name string) string {
+		inv := h.View()
+		n, _ := inv.Node(name)
+		network, _ := inv.Network("net9")
+		address, _ := inv.BootAddress(n, network.ID)
+		return boot.Withheld(inv, n, address)
+	}
+	boots()
 	isQuiet("node set node001 mac=" + string(mac(7)))
 	agenttest.Eventually(t, timeout, "every head has applied the change", func() bool {
 		return len(slices.Collect(heads[0].View().RetiredAddresses())) == 0
@@ -281,11 +297,39 @@ func TestReplacementNamesAbsentHead(t *testing.T) {
 
 	heads[2].Kill(t)
 	agenttest.Eventually(t, timeout, "h1 has noticed the failure", func() bool { return strings.Contains(a.luna("head list"), "failed") })
+	isQuiet("node set node002 mac=" + string(mac(6))) // has never booted
+	if why := withheld(heads[0], "node002"); why != "" {
+		t.Errorf("node002 waits: %s", why)
+	}
+	boots()
 	a.luna("node set node001 --dry-run mac="+string(mac(8)), warning)
 	a.luna("node set node001 mac="+string(mac(8)), warning)
 	a.luna("node set node001 mac="+string(mac(9)), warning)
 	agenttest.Eventually(t, timeout, "a head is away", func() bool { return heads[0].View().Held() })
-	a.luna("status", "1 old address,")
+	const confirm = "address release --unplugged node001"
+	a.luna("status", "1 old address,", "DHCP gives no address to node001", "`luna "+confirm+"`")
 	isQuiet("node set node002 comment=unrelated")
-	isQuiet("node set node001 BOOTIF=10.9.0.77")
+	isQuiet("node set node001 --dry-run BOOTIF=10.9.0.77")
+	a.refused("address release --unplugged node01", "node01")
+	a.luna("address release --unplugged node002", "nothing was changed")
+	a.luna(confirm+" --dry-run", "would end the wait of 1 address")
+	if withheld(heads[0], "node001") == "" {
+		t.Error("node001 gets its address without a confirmation")
+	}
+	a.luna(confirm, "ended the wait of 1 address")
+	if why := withheld(heads[0], "node001"); why != "" {
+		t.Errorf("node001 still waits: %s", why)
+	}
+	isQuiet("status")
+
+	boots()
+	a.luna("node delete node001")
+	a.luna("address release node001")
+	agenttest.Eventually(t, timeout, "a head is away", func() bool { return heads[0].View().Held() })
+	a.refused("switch add sw -N net9 -i 10.9.0.1", "`luna address release --unplugged 10.9.0.1`")
+	a.luna("address release --unplugged 10.9.0.1", "ended the wait")
+	a.luna("switch add sw -N net9 -i 10.9.0.1")
+
+	heads[2].Run(t)
+	agenttest.Eventually(t, timeout, "h3 has the same state", func() bool { return heads[2].View().Checksum() == heads[0].View().Checksum() })
 }

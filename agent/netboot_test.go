@@ -289,3 +289,16 @@ func TestStatusListsWaitingNetbootEntries(t *testing.T) {
 		t.Errorf("no selection is left:\n%s", out)
 	}
 }
+
+// A redeployment skips a node with a permanent entry, so the remedy must be another one.
+func TestOldAddressOfPermanentEntry(t *testing.T) {
+	s := newNetbootSite(t)
+	s.luna("netboot set tool after=osimage")
+	s.luna("node set n1 netboot=tool")
+	s.restart(startsTool)
+	agenttest.Eventually(t, timeout, "the heads know that n1 has its address", func() bool {
+		_, isUsed := s.head.View().Used(netip.MustParseAddr("10.1.0.1"))
+		return isUsed
+	})
+	s.luna("node set n1 BOOTIF=10.1.0.77", "10.1.0.1 stays reserved", "`lpower n1 cycle`")
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/internal/node/reserved"
 	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -22,6 +23,7 @@ type ReservedAddress struct {
 // Release selects the addresses that no machine has any more.
 type Release struct {
 	Addresses []string `json:"addresses" doc:"IP addresses, or hostlists for all reserved addresses of nodes and heads"`
+	Unplugged bool     `json:"unplugged,omitempty" doc:"confirms that the earlier machines of these addresses or nodes are unplugged: ends the wait for heads that are down, and no reservation"`
 }
 
 // addressRoutes registers the operations on reserved addresses.
@@ -36,6 +38,9 @@ func addressRoutes(s *server) {
 		return out, nil
 	})
 	on(s, RoleAdmin, "POST", "/v1/addresses/release", "Release old addresses that no machine uses any more", func(ctx context.Context, in *struct{ Body Release }) (*body[Written], error) {
+		if in.Body.Unplugged {
+			return s.confirmUnplugged(ctx, in.Body.Addresses)
+		}
 		inv := backend(ctx).View()
 		found, err := reserved.Select(inv, in.Body.Addresses)
 		if err != nil {
@@ -60,6 +65,27 @@ func addressRoutes(s *server) {
 		}
 		return out, nil
 	})
+}
+
+// confirmUnplugged ends the wait of nodes and addresses for the heads that are down.
+func (s *server) confirmUnplugged(ctx context.Context, words []string) (*body[Written], error) {
+	addresses, err := reserved.SelectRetired(backend(ctx).View(), words)
+	if err != nil {
+		return nil, err
+	}
+	if len(addresses) == 0 {
+		return &body[Written]{Written{Notice: "nothing was changed: none of these addresses waits for a head"}}, nil
+	}
+	out, err := s.write(ctx, inventory.ReleaseAddresses{Unplugged: addresses})
+	if err != nil {
+		return nil, err
+	}
+	verb := "ended"
+	if dry, _ := ctx.Value(dryRunKey{}).(bool); dry {
+		verb = "would end"
+	}
+	out.Body.Notice = verb + " the wait of " + plural.Count(len(addresses), "address", "addresses") + " for the heads that are down"
+	return out, nil
 }
 
 // unknownHolders warns about excluded names that neither a node nor a reservation has.

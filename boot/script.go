@@ -233,8 +233,10 @@ func Withheld(inv *inventory.Inventory, n *inventory.Node, address netip.Addr) s
 		return ""
 	case had.Until.After(inv.Clock()):
 		return fmt.Sprintf("%s is leased to %s for up to %s more: node '%s' gets it then", address, had.MAC, had.Until.Sub(inv.Clock()).Round(time.Second), n.Name)
+	case had.Node == "" || !inv.Held():
+		return fmt.Sprintf("%s was the address of %s until lately: node '%s' gets it as soon as all heads know this", address, had.MAC, n.Name)
 	default:
-		return fmt.Sprintf("%s was the address of %s until lately, and a head that is away may still give it to that machine: start or remove that head", address, had.MAC)
+		return fmt.Sprintf("%s was the address of %s until lately, and a head that is away may still give it to that machine: %s", address, had.MAC, inv.RemedyForRetired(n.Name))
 	}
 }
 

@@ -189,11 +189,15 @@ func TestWithheldAddress(t *testing.T) {
 	moved.MAC = "52:54:00:00:00:77"
 	tx.Put(&moved)
 	tx.Retire(2)
+	tx.Pass(0, true)
 	inv := tx.Commit(2)
 	n := mustNode(t, inv, "node001")
 	site := Site{Inventory: inv}
 	if script := site.BootScript(n, testTicket); strings.Contains(script, "luna.ip=") || !strings.Contains(script, "10.30.0.1 was the address of 52:54:00:00:00:01 until lately") {
 		t.Errorf("its script:\n%s", script)
+	}
+	if why := Withheld(inv, n, netip.MustParseAddr("10.30.0.1")); !strings.Contains(why, "start or remove that head") || strings.Contains(why, "--unplugged") {
+		t.Errorf("in a format without the confirmation: %s", why)
 	}
 	if config, err := site.Syslinux(n, testTicket); err == nil {
 		t.Errorf("its pxelinux configuration:\n%s", config)

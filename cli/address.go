@@ -42,15 +42,20 @@ address until the machine is seen with its new one, or until luna address releas
 }
 
 func addressRelease(a *app) *cobra.Command {
-	return &cobra.Command{
+	var unplugged bool
+	c := &cobra.Command{
 		Use:         "release ADDRESS|NAME...",
 		Annotations: arguments("address"),
 		Short:       "Release old addresses that no machine uses any more",
 		Long: `Release old addresses that no machine uses any more, so that other objects can get them.
 NAME stands for all reserved addresses of nodes or heads, which may be deleted, and can be
-a hostlist. Luna does not check the machines, and luna undo cannot revert a release.`,
+a hostlist. Luna does not check the machines, and luna undo cannot revert a release.
+
+While a head is down, the new machine of a node gets no address, because that head could
+still give it to the earlier machine. --unplugged ends this wait, and no reservation.`,
 		Example: `  luna address release 10.30.0.3
-  luna address release node[001-040]`,
+  luna address release node[001-040]
+  luna address release --unplugged node005`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return usagef("the following arguments are required: ADDRESS|NAME")
@@ -58,9 +63,11 @@ a hostlist. Luna does not check the machines, and luna undo cannot revert a rele
 			return nil
 		},
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			w, err := s.ReleaseAddresses(ctx, api.Release{Addresses: s.cmd.Flags().Args()})
+			w, err := s.ReleaseAddresses(ctx, api.Release{Addresses: s.cmd.Flags().Args(), Unplugged: unplugged})
 			s.notice(w)
 			return err
 		}),
 	}
+	c.Flags().BoolVar(&unplugged, "unplugged", false, "confirm that the earlier machines of these nodes or addresses are unplugged")
+	return c
 }

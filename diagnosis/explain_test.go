@@ -180,10 +180,17 @@ func TestRetiredAddress(t *testing.T) {
 // TestReplacementWaitsForHead: the node is down, because its earlier machine has stopped answering.
 func TestReplacementWaitsForHead(t *testing.T) {
 	c := newCluster(t)
+	c.answer(t, 3*time.Hour, true, "node001")
+	c.answer(t, 2*time.Hour, false, "node001")
 	c.change(t, time.Hour, `{"nodes": {"node001": {"mac": "52:54:00:00:00:99"}}}`)
+	atOnce := fmt.Sprint(ruleFor(t, "address-retired", c.explain(api.NodeState{State: api.NodeDown})))
+	if strings.Contains(atOnce, "away") || strings.Contains(atOnce, "--unplugged") {
+		t.Errorf("with all heads: %s", atOnce)
+	}
+	c.do(t, time.Hour, inventory.Advance{Held: true})
 	c.facts.Cluster.Heads = []api.Head{{Name: "h1", State: "alive"}, {Name: "h2", State: "failed"}}
 	f := ruleFor(t, "address-retired", c.explain(api.NodeState{State: api.NodeDown}))
-	for _, want := range []string{"head h2 does not answer", "luna node set node001 BOOTIF=ADDRESS"} {
+	for _, want := range []string{"head h2 does not answer", "luna address release --unplugged node001", "luna node set node001 BOOTIF=ADDRESS"} {
 		if got := fmt.Sprint(f); !strings.Contains(got, want) {
 			t.Errorf("no %q in %s", want, got)
 		}

@@ -59,7 +59,7 @@ var settingRules = []rule{
 		heading: "the address is not free yet",
 		cause:   "the node must wait for its address: {reason}",
 		remedies: remedies{
-			try("luna head list", "find the heads that are away, and start or remove them"),
+			try("luna head list", "show whether all heads are running"),
 			try("luna node set {node} BOOTIF=ADDRESS", "if you cannot wait: give the node another address"),
 		},
 	},

@@ -87,6 +87,7 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 		return nil, nil
 	case inventory.ReleaseAddresses:
 		releaseAddresses(tx, c)
+		freeUnplugged(tx, c.Unplugged)
 		return nil, nil
 	case inventory.LeaseAddress:
 		return leaseAddress(tx, c)

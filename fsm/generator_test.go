@@ -398,7 +398,7 @@ func (g generator) head() inventory.Command {
 		return inventory.AdmitHead{Invite: "t", Secret: secret, Head: inventory.Head{Name: "h2", Key: fmt.Sprint("k", g.between(0, 9999)), Address: g.addr()}}
 	case 3:
 		if g.yes() {
-			return inventory.ReleaseAddresses{Addresses: []netip.Addr{g.addr()}}
+			return inventory.ReleaseAddresses{Addresses: []netip.Addr{g.addr()}, Unplugged: []netip.Addr{g.addr()}}
 		}
 		return inventory.RemoveHead{Name: g.one("h1", "h2")}
 	case 4:

@@ -114,8 +114,10 @@ func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Res
 		return inventory.Result{Error: inventory.AsError(err)}
 	}
 	endOrders(tx, e)
+	unbooted := unbootedMachines(tx)
 	followMachines(tx, e.At)
 	tx.Retire(index)
+	freeUnbooted(tx, unbooted)
 	tx.FollowImages()
 	followStaging(tx, e.Command)
 	followUploads(tx)

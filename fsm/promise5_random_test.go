@@ -98,6 +98,7 @@ func (m *mesh) step() {
 	head := m.heads[g.between(0, meshHeads-1)]
 	switch g.between(0, 11) {
 	case 0, 1, 2, 3:
+		m.switchOn()
 		c := m.change()
 		if r := m.do(c); r.Entry != 0 {
 			m.entries = append(m.entries, r.Entry)

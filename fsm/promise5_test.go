@@ -28,6 +28,21 @@ func (s *site) reportApplied(t *testing.T, index uint64, held bool) {
 	s.must(t, inventory.Advance{Applied: index, Held: held})
 }
 
+// switchOn gives the heads a sign of life from each machine, because the promise leaves out machines that have never booted. A refused
+// boot reserves no address, so only the retirement protects the machine.
+func (s *site) switchOn() {
+	var c inventory.RecordStatus
+	for n := range s.View().Nodes() {
+		if s.View().StoredStatus(n.ID).Stage == "" {
+			refused := inventory.Status{Stage: inventory.StageRequest, Failed: true, Time: epoch}
+			c.Statuses = append(c.Statuses, inventory.NodeStatus{Name: n.Name, Status: refused})
+		}
+	}
+	if c.Statuses != nil {
+		s.do(c)
+	}
+}
+
 func bootif(name, a string) inventory.Command { return address(name, "BOOTIF", a) }
 
 // bootAddress returns the address that DHCP offers to the node in the network "cluster".
@@ -112,6 +127,7 @@ func TestPromise5RetiredAddress(t *testing.T) {
 			s := fullSite(t)
 			s.must(t, tc.before...)
 			c := tc.do(s)
+			s.switchOn()
 			s.reportApplied(t, s.index, false)
 			if r, retired := s.View().RetiredFrom(address1, "52:54:00:00:00:77"); retired {
 				t.Fatalf("beforehand, it is retired: %+v", r)
@@ -221,6 +237,7 @@ func TestPromise5SeveralMachines(t *testing.T) {
 	s := fullSite(t)
 	var last [4]uint64
 	for i := range 4 {
+		s.switchOn()
 		s.must(t, mac("node001", fmt.Sprintf("52:54:00:00:00:0%d", i+2)))
 		last[i] = s.index
 	}

@@ -134,6 +134,10 @@ func (a *storyActor) act(word string) {
 var storyDocuments = map[string]string{
 	"add":           `{"nodes": {"n1": {"group": "compute", "mac": "52:54:00:00:00:01"}, "n2": {"group": "compute"}}}`,
 	"card":          `{"nodes": {"n1": {"mac": "52:54:00:00:00:02"}}}`,
+	"third-card":    `{"nodes": {"n1": {"mac": "52:54:00:00:00:03"}}}`,
+	"second-node":   `{"nodes": {"n2": {"mac": "52:54:00:00:00:02"}}}`,
+	"exchange":      `{"nodes": {"n1": {"mac": "52:54:00:00:00:02"}, "n2": {"mac": "52:54:00:00:00:01"}}}`,
+	"pool":          `{"networks": {"cluster": {"dhcp": true, "dhcp_range": "10.30.8.1-10.30.8.9"}}}`,
 	"no-card":       `{"nodes": {"n1": {"mac": null}}}`,
 	"give-card":     `{"nodes": {"n2": {"mac": "52:54:00:00:00:01"}}}`,
 	"localboot":     `{"nodes": {"n1": {"localboot": true}}}`,
@@ -187,6 +191,8 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 		"hold":         inventory.RecordHolder{Version: version, Head: "h2", Held: true},
 		"lose":         inventory.RecordHolder{Version: version, Head: "h2"},
 		"release":      inventory.ReleaseAddresses{Addresses: []netip.Addr{addr("10.30.0.1")}},
+		"unplugged":    inventory.ReleaseAddresses{Unplugged: []netip.Addr{addr("10.30.0.1")}},
+		"lease-2":      inventory.LeaseAddress{Network: "cluster", MAC: "52:54:00:00:00:02", TTL: time.Minute},
 		"head-takes":   inventory.UpdateHead{Name: "h2", Address: addr("10.30.0.1")},
 		"move-head":    inventory.UpdateHead{Name: "h2", Address: addr("10.30.255.100")},
 		"moved-init":   inventory.InitCluster{Cluster: inventory.Cluster{ClusterSettings: kit.Settings("10.0.0.1"), Secrets: secrets}, Head: moved},
@@ -230,9 +236,12 @@ func (a *storyActor) recordCommands(version string) map[string]inventory.Command
 	}
 	first := []inventory.SentAddress{{Interface: inventory.BootIF, Addr: addr("10.30.0.1")}} // for the first machine of the node
 	seen := inventory.Sighting{Node: n.ID, MAC: n.MAC, Interface: inventory.BootIF, Addr: addr("10.30.0.77"), At: a.now}
+	firmware := seen
+	firmware.Firmware = true
 	boot := inv.FinishedBoots(n.ID)
 	return map[string]inventory.Command{
 		"seen":            inventory.RecordStatus{Sightings: []inventory.Sighting{seen}},
+		"firmware":        inventory.RecordStatus{Sightings: []inventory.Sighting{firmware}},
 		"first-plan":      inventory.RecordStatus{Sent: []inventory.SentRecord{{Node: n.ID, Part: inventory.SentPlan, Boot: boot, At: a.now, Addresses: first}}},
 		"proven":          trial(inventory.Trial{Returned: true}),
 		"canary-promotes": inventory.RecordRollout{Promotions: []inventory.GroupVersion{{Group: n.Group, Version: version}}},

@@ -81,6 +81,10 @@ func ruleStories() []string {
 		"sent-plan" + diskless + "1s up readdress head-takes move-head third take 1s seen take undo 1s off delete third",
 		"disk sent-plan begin write finished readdress off third adopt sent-plan begin found undo:3 reinstall sent-plan begin write finished delete add undo:1 release take widen",
 		diskless + "1s up upgrade card first-plan readdress address sent-plan move-head remove-head third give-card moved-init moved-join moved-adopt",
+		diskless + "readdress firmware undo disk" + install + "readdress firmware",
+		// Earlier machines that have never booted, or are unplugged.
+		"card" + diskless + "third-card unplugged undo pool second-node exchange restore no-card",
+		"pool lease-2 card third-card unplugged" + diskless + "off card undo card",
 	}
 }
 

@@ -57,3 +57,56 @@ func TestRetiredForTwoReasons(t *testing.T) {
 		}
 	}
 }
+
+// TestReplacedMachines tells stories in which no head confirms a change. Node n1 begins with machine 1, "card" gives it machine 2,
+// and "third-card" machine 3.
+func TestReplacedMachines(t *testing.T) {
+	t.Parallel()
+	const boot = " 1s address script sent-plan begin write success "
+	for _, tt := range []struct {
+		format       int
+		story, waits string
+	}{
+		{11, "card", ""},
+		{10, "card", "n1"},
+		{11, "card third-card", ""},
+		{11, "no-card card", ""},
+		{11, "card undo", ""},
+		{11, "second-node exchange", ""},
+		{11, "1s address card", "n1"},
+		{11, "1s up 1m down card", "n1"},
+		{11, "tool once start started 1s off card", "n1"},
+		{11, "restore card", "n1"},
+		{11, "pool lease-2 card third-card", "n1"},
+		{11, "1s address delete add card", "n1"},
+		{11, boot + "card", "n1"},
+		{11, boot + "1s off card", "n1"},
+		{11, boot + "card unplugged", ""},
+		{10, boot + "card unplugged", "n1"},
+		{11, boot + "card release", "n1"},
+		{11, boot + "card third-card", "n1"},
+		{11, boot + "card third-card unplugged", ""},
+		{11, boot + "card unplugged" + boot + "third-card", "n1"},
+		{11, boot + "1s off card undo third-card", "n1"},
+		{11, "1s address card undo", ""},
+		{11, "1s address card undo third-card", "n1"},
+		{11, "1s address card unplugged third-card", ""},
+		{11, "1s address second-node exchange", "n1"},
+		{11, "1s address card give-card", "n1"},
+	} {
+		a := newStoryActor(t, tt.format)
+		a.tell(tt.story)
+		inv := a.site.View()
+		var waiting []string
+		for n := range inv.Nodes() {
+			for iface, address := range inv.AddressesOf(n) {
+				if _, waits := inv.RetiredFrom(address, n.MAC); waits && iface == inventory.BootIF {
+					waiting = append(waiting, n.Name)
+				}
+			}
+		}
+		if got := strings.Join(waiting, " "); got != tt.waits {
+			t.Errorf("after %q in format %d, %q wait, want %q", tt.story, tt.format, got, tt.waits)
+		}
+	}
+}

@@ -47,6 +47,12 @@ func TestReservations(t *testing.T) {
 		{10, "disk" + install + "readdress reinstall" + install, none},
 		{10, "disk" + install + "readdress adopt 1s address script sent-plan begin found", none},
 		{10, "disk" + install + "readdress 1s address script sent-plan begin found", old}, // without an adoption, the disks stay as they are
+		{11, boot + "readdress 1s address firmware", none},
+		{11, "1s address readdress 1s firmware", none},
+		{10, boot + "readdress 1s address firmware", old},
+		{11, boot + "readdress card firmware", old},
+		{11, boot + "readdress -1m firmware", old}, // the record is late
+		{11, "disk" + install + "readdress 1s address firmware", old},
 		{10, "remove-head", "[10.30.255.253]"},
 		{10, "move-head", none},
 		{9, boot + "readdress", none},

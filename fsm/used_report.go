@@ -189,7 +189,7 @@ func recordSighting(tx *inventory.Tx, s inventory.Sighting) {
 	if !ok || n.MAC != s.MAC || !tx.IsNews(s) {
 		return
 	}
-	if s.Interface != inventory.BMC && !isFromSystem(tx, n, s) {
+	if !isProof(tx, n, s) {
 		return
 	}
 	use(tx, n, s.Interface, s.Addr, func(u *inventory.UsedAddress) { u.Seen = true })
@@ -203,9 +203,16 @@ func recordSighting(tx *inventory.Tx, s inventory.Sighting) {
 	}
 }
 
-// isFromSystem reports whether an answer comes from the operating system. iPXE and the installer have the new address before the disk.
-func isFromSystem(tx *inventory.Tx, n *inventory.Node, s inventory.Sighting) bool {
+// isProof reports whether a sighting shows the present addresses of a machine. An answer must come from the operating system, because
+// iPXE and the installer have the new address before the disk.
+func isProof(tx *inventory.Tx, n *inventory.Node, s inventory.Sighting) bool {
 	status := tx.StoredStatus(n.ID)
+	if s.Interface == inventory.BMC {
+		return true
+	}
+	if s.Firmware { // unless an installer has received addresses since
+		return !slices.ContainsFunc(status.Sent, func(sent inventory.Sent) bool { return sent.At.After(s.At) })
+	}
 	from, runs := boothistory.RunsFrom(n, &status)
 	return runs && s.At.After(from) && s.At.After(status.Time)
 }

@@ -75,6 +75,8 @@ const (
 	FormatAutomatic       = 11 // the log marks the changes that no person has caused
 	FormatVersionContents = 11 // an image version has a comment and a list of its packages
 	FormatMaintenance     = 11 // a node can be in maintenance
+	FormatUnplugged       = 11 // the address of an unbooted or unplugged machine waits for no head
+	FormatFirmwareLeases  = 11 // the old addresses of a machine that starts a netboot entry end with its DHCP request
 )
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.

@@ -162,6 +162,27 @@ func (tx *Tx) Release(applied uint64) {
 	}
 }
 
+// EndRetirement lets the selected addresses wait for no head. The address of a lease remains retired until the end of the lease.
+func (tx *Tx) EndRetirement(isSelected func(*Retired) bool) {
+	for _, r := range slices.Collect(tx.RetiredAddresses()) {
+		switch {
+		case !isSelected(r):
+		case tx.Clock().Before(r.Until):
+			tx.put(tRetired, &Retired{Addr: r.Addr, MAC: r.MAC, At: r.At, Until: r.Until})
+		default:
+			tx.release(r)
+		}
+	}
+}
+
+// RemedyForRetired says how to end the wait for an absent head. waiting is a hostlist of nodes, or an address.
+func (inv *Inventory) RemedyForRetired(waiting string) string {
+	if inv.Format() < FormatUnplugged {
+		return "start or remove that head, or choose another address"
+	}
+	return "start that head, or unplug that machine and run `luna address release --unplugged " + waiting + "`"
+}
+
 func (tx *Tx) release(r *Retired) {
 	tx.drop(tRetired, r)
 	for id, upTo := range tx.taken { // the search for free addresses may have skipped the address

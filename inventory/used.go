@@ -219,11 +219,13 @@ type Sighting struct {
 	Interface string     `json:"interface"`
 	Addr      netip.Addr `json:"addr"`
 	At        time.Time  `json:"at"`
+	// Firmware means that the firmware has accepted the address by DHCP. So the machine has lost all addresses in its memory.
+	Firmware bool `json:"firmware,omitempty" since:"11"`
 }
 
 // IsNews reports whether a sighting would change the records.
 func (inv *Inventory) IsNews(s Sighting) bool {
-	if inv.Format() < FormatUsedAddresses {
+	if inv.Format() < FormatUsedAddresses || s.Firmware && inv.Format() < FormatFirmwareLeases {
 		return false
 	}
 	if n, exists := inv.NodeByID(s.Node); exists {
@@ -242,9 +244,13 @@ func (inv *Inventory) IsNews(s Sighting) bool {
 	return !known
 }
 
-// Replaces reports whether a record has another, old address of the same interface of the same machine.
+// Replaces reports whether a record has another, old address of the same interface of the same machine. For the firmware, this is each
+// old address that only the memory of the machine had.
 func (s Sighting) Replaces(u *UsedAddress) bool {
 	isSamePlace := u.Holder == s.Node && u.Interface == s.Interface && u.Addr.Is4() == s.Addr.Is4()
+	if s.Firmware {
+		isSamePlace = u.Holder == s.Node && !u.IsBMC() && !u.Stored
+	}
 	isSameMachine := u.MAC == "" || u.MAC == s.MAC
 	return u.Reserved && u.Addr != s.Addr && isSamePlace && isSameMachine
 }
@@ -252,6 +258,8 @@ func (s Sighting) Replaces(u *UsedAddress) bool {
 // ReleaseAddresses states that no machine has the addresses any more.
 type ReleaseAddresses struct {
 	Addresses []netip.Addr `json:"addresses"`
+	// Unplugged has retired addresses whose earlier machines are unplugged, so that no absent head can give the addresses to them.
+	Unplugged []netip.Addr `json:"unplugged,omitempty" since:"11"`
 }
 
 // Validate implements Command.

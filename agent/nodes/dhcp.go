@@ -77,6 +77,9 @@ func (s *Server) observeDHCP(o dhcp.Observation) {
 	}
 	if o.Accepted && !o.Foreign.IsValid() {
 		s.sightings.addLease(o.Machine.MAC, o.Address)
+		if o.Node != nil && e.Firmware != "" {
+			s.sightings.addFirmware(o.Node, o.Address)
+		}
 	}
 	awake := s.events.Add(e)
 	if o.Node != nil && (o.Accepted || o.Foreign.IsValid()) && e.Firmware != "" {

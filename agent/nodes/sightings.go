@@ -21,22 +21,34 @@ func newSightings(m *mesh.Mesh) sightings {
 	return sightings{m, mesh.NewBatch("addresses", newest)}
 }
 
-func (r sightings) add(n *inventory.Node, iface string, a netip.Addr) {
-	s := inventory.Sighting{Node: n.ID, MAC: n.MAC, Interface: iface, Addr: a, At: r.mesh.Clocks.Now().UTC()}
+func (r sightings) add(n *inventory.Node, s inventory.Sighting) {
+	s.Node = n.ID
+	s.MAC = n.MAC
+	s.At = r.mesh.Clocks.Now().UTC()
 	if r.mesh.View().IsNews(s) {
-		r.batch.Add(n.Name+" "+iface, s, mesh.Urgent)
+		r.batch.Add(n.Name+" "+s.Interface, s, mesh.Urgent)
 	}
 }
 
 // addAnswer records that a node has answered a ping at its new address.
-func (r sightings) addAnswer(n *inventory.Node, a netip.Addr) { r.add(n, inventory.BootIF, a) }
+func (r sightings) addAnswer(n *inventory.Node, a netip.Addr) {
+	r.add(n, inventory.Sighting{Interface: inventory.BootIF, Addr: a})
+}
+
+// addFirmware records that the firmware of a node has accepted an address, if the node starts a netboot entry. Such a boot has no
+// installation that could end the old addresses.
+func (r sightings) addFirmware(n *inventory.Node, a netip.Addr) {
+	if _, startsEntry := r.mesh.View().NextNetboot(n); startsEntry {
+		r.add(n, inventory.Sighting{Interface: inventory.BootIF, Addr: a, Firmware: true})
+	}
+}
 
 // addLease records that a machine has accepted an address by DHCP, if the machine is the BMC of a node.
 func (r sightings) addLease(mac inventory.MAC, a netip.Addr) {
 	inv := r.mesh.View()
 	for n := range inv.NodesByBMCMAC(mac) {
 		if own := inv.BMCAddresses(n); a.IsValid() && (own.V4 == a || own.V6 == a) {
-			r.add(n, inventory.BMC, a)
+			r.add(n, inventory.Sighting{Interface: inventory.BMC, Addr: a})
 		}
 	}
 }

@@ -46,10 +46,12 @@ func TestRetiredAddress(t *testing.T) {
 	const (
 		discover = dhcpv4.MessageTypeDiscover
 		request  = dhcpv4.MessageTypeRequest
-		lately   = "silent: 10.30.0.1 was the address of 52:54:00:00:00:01 until lately, and a head that is away may still give it to that machine: start or remove that head"
+		away     = "silent: 10.30.0.1 was the address of 52:54:00:00:00:01 until lately, and a head that is away may still give it to that machine: "
+		lately   = "silent: 10.30.0.1 was the address of 52:54:00:00:00:01 until lately: node 'node001' gets it as soon as all heads know this"
 	)
 	before := fixture()
 	retired := after(newBoard(macNew))
+	held := after(newBoard(macNew), func(tx *inventory.Tx) { tx.Pass(0, true) })
 	released := after(newBoard(macNew), func(tx *inventory.Tx) { tx.Release(retired.Index) })
 	leasedTo := after(func(tx *inventory.Tx) { // the range has become smaller, and a node gets an address that was leased
 		l, _ := tx.LeaseAt(ip("10.30.128.7"))
@@ -71,7 +73,8 @@ func TestRetiredAddress(t *testing.T) {
 		"the new machine accepts an offer":   {retired, macNew, Everyone, []with{ask(request), server("10.30.0.252"), wants("10.30.0.1")}, false, lately},
 		"the new machine renews":             {retired, macNew, Everyone, []with{ask(request), has("10.30.0.1")}, true, lately},
 		"the new machine, not the holder":    {retired, macNew, Silent, []with{ask(discover)}, false, "silent"},
-		"the new machine, through a relay":   {retired, macNew, Everyone, []with{ask(discover), relay("10.40.0.254")}, false, "silent: 10.40.0.1 was the address of 52:54:00:00:00:01 until lately, and a head that is away may still give it to that machine: start or remove that head"},
+		"the new machine, through a relay":   {retired, macNew, Everyone, []with{ask(discover), relay("10.40.0.254")}, false, "silent: 10.40.0.1 was the address of 52:54:00:00:00:01 until lately: node 'node001' gets it as soon as all heads know this"},
+		"a head is away":                     {held, macNew, Everyone, []with{ask(discover)}, false, away + "start that head, or unplug that machine and run `luna address release --unplugged node001`"},
 		"the old machine discovers":          {retired, macKnown, Everyone, []with{ask(discover)}, false, "lease in cluster"},
 		"the old machine renews":             {retired, macKnown, Everyone, []with{ask(request), has("10.30.0.1")}, true, "NAK 0.0.0.0 frame 255.255.255.255:68"},
 		"a new state, this head is cut off":  {retired, macNew, KnownNodes, []with{ask(discover)}, false, lately},
@@ -80,7 +83,7 @@ func TestRetiredAddress(t *testing.T) {
 		"and the new machine discovers":      {before, macNew, KnownNodes, []with{ask(discover)}, false, "silent"},
 		"all heads have the change":          {released, macNew, Everyone, []with{ask(discover)}, false, "OFFER 10.30.0.1 frame 10.30.0.1:68"},
 		"likewise, this head is cut off":     {released, macNew, KnownNodes, []with{ask(discover)}, false, "OFFER 10.30.0.1 frame 10.30.0.1:68"},
-		"the old board is back":              {after(newBoard(macNew), newBoard(macKnown)), macKnown, Everyone, []with{ask(discover)}, false, "silent: 10.30.0.1 was the address of 52:54:00:00:00:02 until lately, and a head that is away may still give it to that machine: start or remove that head"},
+		"the old board is back":              {after(newBoard(macNew), newBoard(macKnown)), macKnown, Everyone, []with{ask(discover)}, false, "silent: 10.30.0.1 was the address of 52:54:00:00:00:02 until lately: node 'node001' gets it as soon as all heads know this"},
 		"another machine is not affected":    {retired, macLeased, Everyone, []with{ask(discover)}, false, "OFFER 10.30.128.7 frame 10.30.128.7:68"},
 		"a node with a leased address":       {leasedTo, macKnown, Everyone, []with{ask(discover)}, false, "silent: 10.30.128.7 is leased to 52:54:00:00:00:98 for up to 11m0s more: node 'node001' gets it then"},
 		"and its other address":              {leasedTo, macKnown, Everyone, []with{ask(discover), relay("10.40.0.254")}, false, "OFFER 10.40.0.1 udp 10.40.0.254:67"},

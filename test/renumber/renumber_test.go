@@ -1,6 +1,7 @@
 package renumber
 
 import (
+	"fmt"
 	"io"
 	"net/netip"
 	"strings"
@@ -55,10 +56,38 @@ func TestWithoutQuorum(t *testing.T) {
 	}
 
 	restart("10.30.255.200")
-	c.boot("10.30.0.1/16")
+	c.until("the node gets its address from the new address of h1", func() error {
+		lease, err := c.node.DHCP(labtest.Context(t, time.Second), false)
+		if err == nil && (lease.Address.String() != "10.30.0.1/16" || lease.NextServer != h1.Addr) {
+			err = fmt.Errorf("the lease is %+v", lease)
+		}
+		return err
+	})
+	// A head that has just started alone installs no node, but its menu has the same list of heads as a boot script.
+	c.await(h1, "curl -sf 'http://10.30.255.200:7050/luna?step=boot'", "chain .* http://10.30.255.200:7050/luna")
 	c.awaitName(h1)
 	must(t, h2.Start(t.Context()))
 	c.awaitRecords()
+	c.boot("10.30.0.1/16")
+}
+
+// TestNodeWithNetbootEntry: no installation tells the heads that such a node has left its old address.
+func TestNodeWithNetbootEntry(t *testing.T) {
+	t.Parallel()
+	c := withNode(t, sitetest.Mesh(t.Context(), t, labtest.New(t, "entry"), sitetest.Bin(t), 1))
+	h := c.Heads[0]
+	c.shell(h, "luna netboot add tool efi=/usr/lib/ipxe/snponly.efi after=osimage; luna node set node001 netboot=tool")
+	restart := func() {
+		t.Helper()
+		_, err := c.node.DHCP(labtest.Context(t, time.Minute), false)
+		must(t, err)
+	}
+	restart()
+	c.await(h, "luna node show node001", "boot.address")
+	c.shell(h, "luna node set node001 BOOTIF=10.30.9.40")
+	c.await(h, "luna address list", "10.30.0.1 .*lpower node001 cycle")
+	restart()
+	c.await(h, "luna address list", "!10.30.0.1")
 }
 
 // TestSingleHead changes the addresses and the netmask of the only head while its agent runs.

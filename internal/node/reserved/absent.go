@@ -22,10 +22,15 @@ func WaitForHeads(before, after *inventory.Inventory, absent func() []string) []
 	if heads == nil {
 		return nil
 	}
+	return []string{describeWait(after, nodes, "down ("+inventory.CompressHostlist(heads)+")")}
+}
+
+// describeWait says why nodes wait for a head, and what ends the wait. absence continues "a head that is".
+func describeWait(inv *inventory.Inventory, nodes []string, absence string) string {
 	inventory.SortNames(nodes)
-	return []string{fmt.Sprintf("DHCP gives no address to %s for up to %.0f hours, because a head that is down (%s) may still give it to the earlier machine: "+
-		"start or remove that head, or set another address with BOOTIF=ADDRESS",
-		inventory.CompressHostlist(nodes), inventory.RetiredFor.Hours(), inventory.CompressHostlist(heads))}
+	waiting := inventory.CompressHostlist(nodes)
+	return fmt.Sprintf("DHCP gives no address to %s for up to %.0f hours, because a head that is %s may still give it to the earlier machine: %s",
+		waiting, inventory.RetiredFor.Hours(), absence, inv.RemedyForRetired(waiting))
 }
 
 // hasRetiredAddress reports whether a node's boot address has belonged to another machine of a node, and not every head knows.

@@ -21,9 +21,11 @@ func Remedy(inv *inventory.Inventory, restarts erasure.Restarts, u *inventory.Us
 
 func remedy(inv *inventory.Inventory, restarts erasure.Restarts, u *inventory.UsedAddress) string {
 	n, exists := inv.NodeByID(u.Holder)
-	switch {
-	case !exists || !u.IsOf(n):
+	if !exists || !u.IsOf(n) {
 		return "when the machine is gone or has another address, run `luna address release NAME`"
+	}
+	_, hasEntry := inv.PermanentNetboot(n)
+	switch {
 	case u.IsBMC() && inv.BMCAddresses(n) == (inventory.Addresses{}):
 		return "when the BMC is gone or has another address, run `luna address release NAME`"
 	case u.IsBMC() && n.BMCMAC != nil:
@@ -32,6 +34,10 @@ func remedy(inv *inventory.Inventory, restarts erasure.Restarts, u *inventory.Us
 		return "set the new address in the BMC by hand, and run `lpower NAME status`"
 	case n.LocalBoot:
 		return withoutLocalBoot(restarts, *n)
+	case hasEntry && (u.Stored || u.IsBMC() || inv.Format() < inventory.FormatFirmwareLeases):
+		return "the node boots a netboot entry, which reports no addresses: when the machine has its new address, run `luna address release NAME`"
+	case hasEntry && !isEntangled(inv, n, u): // a redeployment skips the node
+		return erasure.After("restart the node, for example with `lpower NAME cycle`", restarts.Of(n))
 	case inv.IsInstalled(n):
 		return "run `luna node adopt NAME`, which keeps the installation, and restart the node"
 	}

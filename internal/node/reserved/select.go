@@ -55,3 +55,33 @@ func selectAddresses(inv *inventory.Inventory, list string) (found []*inventory.
 	}
 	return found, nil
 }
+
+// SelectRetired returns the addresses that wait for heads. Each word is an address, or stands for all addresses of some nodes.
+func SelectRetired(inv *inventory.Inventory, words []string) (all []netip.Addr, _ error) {
+	isNamed := map[netip.Addr]bool{}
+	for _, word := range words {
+		if a, err := netip.ParseAddr(word); err == nil {
+			isNamed[a] = true
+			continue
+		}
+		nodes, err := inv.SelectNodes(word)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range nodes {
+			n, exists := inv.Node(name)
+			if !exists {
+				return nil, inventory.NotFound("node", name)
+			}
+			for _, a := range inv.AddressesOf(n) {
+				isNamed[a] = true
+			}
+		}
+	}
+	for r := range inv.RetiredAddresses() {
+		if r.Node != "" && isNamed[r.Addr] {
+			all = append(all, r.Addr)
+		}
+	}
+	return slices.Compact(all), nil
+}

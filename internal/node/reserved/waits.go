@@ -40,10 +40,14 @@ func (w Wait) subjects() finding.Subjects {
 	return finding.Subjects{"node": w.Node.Name, "address": w.At.Addr.String()}
 }
 
-// Waits returns a warning about the nodes that wait for replaced machines, and a warning about those that wait for other nodes.
+// Waits returns a warning each about the nodes that wait for replaced machines, for other nodes, and for a head.
 func Waits(inv *inventory.Inventory) (warnings []finding.Warning) {
 	var replaced, exchanged []Wait
+	var retired []string
 	for n := range inv.Nodes() {
+		if inv.Held() && hasRetiredAddress(inv, n) {
+			retired = append(retired, n.Name)
+		}
 		switch w, waits := WaitOf(inv, n); {
 		case !waits, n.InMaintenance():
 		case w.Other == nil:
@@ -67,6 +71,9 @@ func Waits(inv *inventory.Inventory) (warnings []finding.Warning) {
 			"If these machines already have their new addresses, run `luna address release %[3]s`",
 			waiting(exchanged), exchanged[0], inventory.CompressHostlist(others))
 		warnings = append(warnings, finding.ExchangedMachines.New(text, exchanged[0].subjects()))
+	}
+	if retired != nil {
+		warnings = append(warnings, finding.New("address-retired", describeWait(inv, retired, "away"), nil))
 	}
 	return warnings
 }
