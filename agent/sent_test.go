@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/inventory"
 )
 
 // TestSettingsPrecedeTheSuccess: a busy head needs a second to store the settings in a plan. A fast node reports its success to
@@ -40,4 +41,32 @@ func TestSettingsPrecedeTheSuccess(t *testing.T) {
 	if n.Settings != "current" {
 		t.Errorf("after the answer %s, the settings of the node are %q", answer.Status, n.Settings)
 	}
+}
+
+// TestSettingsOfDiskNodes: no restart tells Luna the settings on a disk, so the status neither lists them for ever nor advises only an erasure.
+func TestSettingsOfDiskNodes(t *testing.T) {
+	t.Parallel()
+	s := newVersionSite(t)
+	for _, name := range []string{"n1", "n2"} {
+		n, _ := s.head.View().Node(name)
+		s.fetch(s.head, name, "ipxe")
+		s.fetch(s.head, name, "plan")
+		agenttest.Eventually(t, timeout, "the plan is recorded", func() bool {
+			sent, _ := s.head.View().StoredStatus(n.ID).SentFor(0)
+			return sent.Files != ""
+		})
+		success := inventory.Status{Stage: inventory.StageSuccess, Time: time.Now().UTC(), Version: firstVersion, FinishedBoots: 1}
+		s.head.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: name, Status: success}}})
+	}
+	s.luna("node set n1 localboot=yes")
+	s.luna("node rename n1 n9")
+	s.luna("status", "Outdated n9", "luna node adopt")
+
+	backup, err := s.head.Client.Backup(t.Context())
+	noError(t, err)
+	fresh := administrator{t, agenttest.Start(t, "new")}
+	_, err = fresh.head.Client.Restore(t.Context(), backup)
+	noError(t, err)
+	fresh.luna("status", "Unknown n2:")
+	fresh.luna("node get n9 settings", "unknown")
 }

@@ -30,7 +30,10 @@ var settingsNotes = []struct {
 	},
 	{
 		nodeconfig.Reinstall, "changed-disk-settings", "has older settings on its disk", "settings have changed that only an installation applies",
-		remedies{try("luna node reinstall --help", "read how to replace the system on the disk")},
+		remedies{
+			try("luna node adopt --help", "if only names or addresses have changed: read how to keep the system on the disk"),
+			try("luna node reinstall --help", "read how to replace the system on the disk"),
+		},
 	},
 	{
 		nodeconfig.Sync, "changed-setup", "needs a sync", "files or accounts have changed since the node received them",

@@ -21,11 +21,14 @@ func withSettings(inv *inventory.Inventory, states []api.NodeState) []api.NodeSt
 	return states
 }
 
-// settingsOf lists the nodes that are not known to have their present settings.
+// settingsOf lists the nodes that are not known to have their present settings. It leaves out unknown systems on disks, which would stay
+// in the list until somebody erases them.
 func settingsOf(inv *inventory.Inventory, states []api.NodeState) (all []api.SettingsStatus) {
 	nodes := map[string][]string{}
 	for _, s := range withSettings(inv, states) {
-		if s.Maintenance == "" {
+		n, exists := inv.Node(s.Name)
+		isUnknownDisk := exists && s.Settings == api.SettingsUnknown && inv.BootsLocally(n)
+		if !isUnknownDisk && s.Maintenance == "" {
 			nodes[s.Settings] = append(nodes[s.Settings], s.Name)
 		}
 	}
