@@ -31,7 +31,7 @@ func (n *node) waitsFor(otherNode bool) *match {
 func (s *site) oldAddressNotes() (notes []api.Finding) {
 	var nodes []*inventory.Node
 	for _, name := range s.Selected {
-		if n, exists := s.Inventory.Node(name); exists {
+		if n, exists := s.Inventory.Node(name); exists && !n.InMaintenance() {
 			nodes = append(nodes, n)
 		}
 	}

@@ -1180,6 +1180,15 @@ components:
         leader:
           description: name of the leader; empty if there is no leader
           type: string
+        maintenance:
+          additionalProperties:
+            items:
+              type: string
+            type:
+              - array
+              - "null"
+          description: nodes in maintenance, by the reason. They appear in no other list except armed
+          type: object
         node_problems:
           description: nodes with problems; nodes with the same problem share an entry
           items:
@@ -1377,6 +1386,9 @@ components:
         installed:
           description: the node has root=disk and a finished installation
           type: boolean
+        keeps_data:
+          description: the disks of the node have a system or a file system that outlasts a restart
+          type: boolean
         localboot:
           description: the node boots from its own disk
           type: boolean
@@ -1526,6 +1538,9 @@ components:
         at:
           format: date-time
           type: string
+        automatic:
+          description: Luna has made the change itself, without the command of a person
+          type: boolean
         by:
           description: "author of the change: name of a credential, user or head"
           type: string
@@ -3336,6 +3351,10 @@ components:
           type: boolean
         mac:
           type: string
+        maintenance:
+          description: reason why the node is out of service, such as a ticket; such a node is never reported as a problem, and commands for several nodes neither start nor sync it
+          maxLength: 200
+          type: string
         name:
           type: string
         netboot:
@@ -3437,6 +3456,7 @@ components:
         - bmc_user
         - bmc_password
         - bmc_vlan
+        - maintenance
       type: object
     NodeCounts:
       additionalProperties: false
@@ -3459,6 +3479,10 @@ components:
           type: integer
         looping:
           description: nodes that boot again and again
+          format: int64
+          type: integer
+        maintenance:
+          description: nodes in maintenance, which count for no state
           format: int64
           type: integer
         netboot:
@@ -3713,6 +3737,8 @@ components:
           type:
             - array
             - "null"
+        comment:
+          type: string
         group:
           type: string
         macs:
@@ -3722,6 +3748,9 @@ components:
           type:
             - array
             - "null"
+        maintenance:
+          description: reason why the node is out of service
+          type: string
         name:
           type: string
         osimage:
@@ -3730,8 +3759,14 @@ components:
           description: the node does not run its target version
           type: boolean
         state:
-          description: as in /v1/states
+          description: as in /v1/states, or maintenance
           type: string
+        tags:
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         version:
           description: image version of the last boot; for a local boot, the installed version
           type: string
@@ -3877,6 +3912,10 @@ components:
           type:
             - string
             - "null"
+        maintenance:
+          description: reason why the node is out of service, such as a ticket; such a node is never reported as a problem, and commands for several nodes neither start nor sync it
+          maxLength: 200
+          type: string
         netboot:
           description: netboot entry that the node starts at each boot, instead of the osimage; the entry of the group by default
           type:
@@ -3946,6 +3985,7 @@ components:
         - bmc_user
         - bmc_password
         - bmc_vlan
+        - maintenance
       type: object
     NodeState:
       additionalProperties: false
@@ -3960,6 +4000,9 @@ components:
           type: integer
         incomplete:
           description: problems that make the last boot unhealthy, one on each line
+          type: string
+        maintenance:
+          description: reason why the node is out of service; its state is no problem then
           type: string
         name:
           type: string
@@ -4080,6 +4123,13 @@ components:
           type:
             - array
             - "null"
+        tags:
+          description: tags that nodes have
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         total:
           description: number of all nodes
           format: int64
@@ -4092,6 +4142,7 @@ components:
         - counts
         - groups
         - osimages
+        - tags
         - rows
       type: object
     OSImage:
@@ -4384,7 +4435,7 @@ components:
             - array
             - "null"
         states:
-          description: "a letter for each node: f failed, l looping, s stalled, d down, b booting, v service, e netboot, n new, o off, i booted, u up"
+          description: "a letter for each node: f failed, l looping, s stalled, d down, b booting, v service, e netboot, n new, o off, i booted, u up, m in maintenance"
           type: string
       required:
         - name
@@ -4702,6 +4753,9 @@ components:
           type:
             - array
             - "null"
+        unplugged:
+          description: "confirms that the earlier machines of these addresses or nodes are unplugged: ends the wait for heads that are down, and no reservation"
+          type: boolean
       required:
         - addresses
       type: object
@@ -5086,6 +5140,9 @@ components:
           type: boolean
         exact:
           description: the present boot has the target system, or will get it
+          type: boolean
+        excused:
+          description: the failure concerns only the node, and holds no other node back; missing up to release 2.1.0
           type: boolean
         failure:
           description: why the last turn has failed
@@ -6856,6 +6913,9 @@ paths:
                 setup:
                   $ref: "#/components/schemas/BMCSetupOptions"
                   description: arguments of the operation setup, which has its own route
+                then_on:
+                  description: "with shutdown: after the wait, switch on the machines that have stopped, even if the client has gone. The events of on follow those of shutdown. Heads up to 2.1.0 ignore it"
+                  type: boolean
                 timeout:
                   description: timeout for each BMC in nanoseconds; 20 seconds if 0. For shutdown, the wait until the machines are off; 5 minutes if 0
                   format: int64
@@ -9230,6 +9290,9 @@ paths:
                 setup:
                   $ref: "#/components/schemas/BMCSetupOptions"
                   description: arguments of the operation setup, which has its own route
+                then_on:
+                  description: "with shutdown: after the wait, switch on the machines that have stopped, even if the client has gone. The events of on follow those of shutdown. Heads up to 2.1.0 ignore it"
+                  type: boolean
                 timeout:
                   description: timeout for each BMC in nanoseconds; 20 seconds if 0. For shutdown, the wait until the machines are off; 5 minutes if 0
                   format: int64
@@ -9539,6 +9602,9 @@ paths:
                 setup:
                   $ref: "#/components/schemas/BMCSetupOptions"
                   description: arguments of the operation setup, which has its own route
+                then_on:
+                  description: "with shutdown: after the wait, switch on the machines that have stopped, even if the client has gone. The events of on follow those of shutdown. Heads up to 2.1.0 ignore it"
+                  type: boolean
                 timeout:
                   description: timeout for each BMC in nanoseconds; 20 seconds if 0. For shutdown, the wait until the machines are off; 5 minutes if 0
                   format: int64
@@ -11234,12 +11300,12 @@ paths:
       description: "Role: reader"
       operationId: get-overview-nodes
       parameters:
-        - description: a part of a name or an address; or a list of hostlists, patterns with * and ?, IP addresses, subnets and MAC addresses
+        - description: a part of a name, an address, a comment or a reason for maintenance; or a list of hostlists, patterns with * and ?, IP addresses, subnets and MAC addresses
           explode: false
           in: query
           name: search
           schema:
-            description: a part of a name or an address; or a list of hostlists, patterns with * and ?, IP addresses, subnets and MAC addresses
+            description: a part of a name, an address, a comment or a reason for maintenance; or a list of hostlists, patterns with * and ?, IP addresses, subnets and MAC addresses
             maxLength: 1000
             type: string
         - description: only nodes in this state
@@ -11263,6 +11329,13 @@ paths:
           schema:
             description: only nodes with this osimage
             type: string
+        - description: only nodes with this tag
+          explode: false
+          in: query
+          name: tag
+          schema:
+            description: only nodes with this tag
+            type: string
         - description: column to sort by; the most urgent state is the first
           explode: false
           in: query
@@ -11278,6 +11351,8 @@ paths:
               - version
               - address
               - mac
+              - tags
+              - comment
             type: string
         - description: nodes without a value are the last in both orders
           explode: false

@@ -10,7 +10,7 @@ import (
 func waitingNetboots(inv *inventory.Inventory) (lines []string) {
 	waiting := map[inventory.ID][]string{}
 	for n := range inv.Nodes() {
-		if n.NetbootOnce != 0 {
+		if n.NetbootOnce != 0 && !n.InMaintenance() {
 			waiting[n.NetbootOnce] = append(waiting[n.NetbootOnce], n.Name)
 		}
 	}

@@ -416,6 +416,9 @@ options:
   bmc_vlan:
     description: "ID of the tagged VLAN of the BMC, also written BMC.vlan; 0: untagged; the BMC.vlan of the group by default."
     type: int
+  maintenance:
+    description: "Reason why the node is out of service, such as a ticket; such a node is never reported as a problem, and commands for several nodes neither start nor sync it."
+    type: str
   netboot:
     description: "Netboot entry that the node starts at each boot, instead of the osimage; the entry of the group by default. An empty text unsets it."
     type: str

@@ -153,6 +153,7 @@ FIELDS = {
         "bmc_user": ("str", False, False),
         "bmc_password": ("str", False, True),
         "bmc_vlan": ("int", True, False),
+        "maintenance": ("str", False, False),
         "netboot": ("str", True, False),
     },
     "account": {

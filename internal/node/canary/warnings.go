@@ -147,7 +147,7 @@ func (v *View) aimingAt(version string, g *inventory.Group) *inventory.Inventory
 func (v *View) pinnedNodes(w finding.Warning, p inventory.Proof, g *inventory.Group) finding.Warning {
 	var names []string
 	for n := range v.inv.NodesOf(g.ID) {
-		if n.Version != nil && *n.Version == p.Version {
+		if n.Version != nil && *n.Version == p.Version && !n.InMaintenance() {
 			names = append(names, n.Name)
 		}
 	}

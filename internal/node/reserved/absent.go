@@ -10,7 +10,7 @@ import (
 // machine. They wait until that head is back. absent lists the heads that are down, and is called only if there are such nodes.
 func WaitForHeads(before, after *inventory.Inventory, absent func() []string) []string {
 	var nodes []string
-	for _, n := range changedNodes(before, after) {
+	for _, n := range inventory.ChangedNodes(before, after) {
 		if hasRetiredAddress(after, n) {
 			nodes = append(nodes, n.Name)
 		}

@@ -88,16 +88,3 @@ func withNewMAC(before *inventory.Inventory, changed []*inventory.Node) []*inven
 		return n.MAC == "" || existed && old.MAC == n.MAC
 	})
 }
-
-func changedNodes(before, after *inventory.Inventory) (nodes []*inventory.Node) {
-	ids, areKnown := after.NodesChangedSince(before)
-	if !areKnown {
-		return slices.Collect(after.Nodes())
-	}
-	for _, id := range ids {
-		if n, ok := after.NodeByID(id); ok {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
-}

@@ -68,7 +68,7 @@ func Announce(before, after *inventory.Inventory) []string {
 			}
 		}
 	}
-	changed := changedNodes(before, after)
+	changed := inventory.ChangedNodes(before, after)
 	replaced := withNewMAC(before, changed)
 	return slices.Concat(describe(after, added), replacedMachines(after, replaced), leftBMCs(after, replaced), removedCards(before, after, changed))
 }
@@ -80,7 +80,11 @@ func isDeleted(inv *inventory.Inventory, u *inventory.UsedAddress) bool {
 
 // Status returns a message for each kind of reservation.
 func Status(inv *inventory.Inventory) []string {
-	return describe(inv, slices.Collect(inv.ReservedAddresses()))
+	isInMaintenance := func(u *inventory.UsedAddress) bool {
+		n, exists := inv.NodeByID(u.Holder)
+		return exists && n.InMaintenance()
+	}
+	return describe(inv, slices.DeleteFunc(slices.Collect(inv.ReservedAddresses()), isInMaintenance))
 }
 
 // kind has the properties of reservations that share a message.

@@ -45,14 +45,16 @@ func Waits(inv *inventory.Inventory) (warnings []finding.Warning) {
 	var replaced, exchanged []Wait
 	var retired []string
 	for n := range inv.Nodes() {
+		if n.InMaintenance() {
+			continue
+		}
 		if inv.Held() && hasRetiredAddress(inv, n) {
 			retired = append(retired, n.Name)
 		}
 		switch w, waits := WaitOf(inv, n); {
-		case !waits, n.InMaintenance():
-		case w.Other == nil:
+		case waits && w.Other == nil:
 			replaced = append(replaced, w)
-		default:
+		case waits:
 			exchanged = append(exchanged, w)
 		}
 	}
