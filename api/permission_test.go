@@ -262,8 +262,8 @@ func TestReadersSeeNoOutputOfScripts(t *testing.T) {
 	}
 }
 
-// TestOperatorsChangeOnlyLocalbootAndService verifies the permission of operators for each field of a node.
-func TestOperatorsChangeOnlyLocalbootAndService(t *testing.T) {
+// TestOperatorsChangeOnlyTheirFields verifies the permission of operators for each field of a node.
+func TestOperatorsChangeOnlyTheirFields(t *testing.T) {
 	for _, f := range inventory.FieldsOf("node") {
 		name := f.Name
 		value, ok := map[string]string{"text": "null", "number": "1", "yes or no": "true", "list": "[]", "object": "{}"}[f.Kind()]
@@ -272,7 +272,7 @@ func TestOperatorsChangeOnlyLocalbootAndService(t *testing.T) {
 		}
 		h := newFullHead(t)
 		status, answer, _ := h.ask(RoleOperator, "PATCH", "/v1/nodes/node001", fmt.Sprintf(`{"localboot":true,%q:%s}`, name, value))
-		allowed := name == "localboot" || name == "service"
+		allowed := name == "localboot" || name == "service" || name == "maintenance"
 		n, _ := h.View().Node("node001")
 		if (status == http.StatusOK) != allowed || n.LocalBoot != allowed {
 			t.Errorf("an operator sets %s: %d %s", name, status, answer)

@@ -180,7 +180,7 @@ func TestComplete(t *testing.T) {
 		"luna completion bash l":                              "lchroot lpower luna",
 		"luna group change compute -i BMC --deln --comment o": "osimage= | no space",
 		// Keys and their values.
-		"luna node set node001 ma":             "mac= | no space",
+		"luna node set node001 ma":             "mac= maintenance= | no space",
 		"luna node set node001 B":              "BMC= BOOTIF= | no space",
 		"luna node set node001 logi":           "login1",
 		"luna node set node001 group=":         "group=compute group=login",

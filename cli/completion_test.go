@@ -141,7 +141,7 @@ func TestShellsComplete(t *testing.T) {
 		"luna osimage show compute -o y":           "luna osimage show compute -o yaml ",
 		"luna osimage add -n new --path /usr/sh":   "luna osimage add -n new --path /usr/share/",
 		"luna node change node001 --servi":         "luna node change node001 --service ",
-		"luna node set node001 ma":                 "luna node set node001 mac=",
+		"luna node set node001 mai":                "luna node set node001 maintenance=",
 		"luna node set node001 group=lo":           "luna node set node001 group=login ",
 		"luna node show node001,login1,node003,lo": "luna node show node001,login1,node003,login1 ",
 		"luna node show node[":                     "luna node show node[",

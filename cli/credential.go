@@ -30,7 +30,7 @@ func credentialAdd(a *app) *cobra.Command {
 any machine. It contains a private key and is printed only once, so redirect it to a file,
 which the command closes to other users. luna looks for such files in ~/.luna. The role defines the rights of the owner:
   reader    read the inventory and the states, except passwords and scripts
-  operator  also switch nodes on and off, and set localboot, service and maintenance
+  operator  also switch power, and set localboot, service and maintenance
   admin     everything but the tasks of root on a head; includes root on nodes
 
 Only root on a head can issue credentials, and needs none. Earlier credentials of NAME

@@ -61,7 +61,9 @@ func Notes(f Facts) (notes []api.Finding) {
 		runs := s.State == api.NodeUp || nodestate.MayRun(s)
 		if exists && isAsked && runs && !s.Outdated {
 			need := settings.Need(n)
-			byNeed[need] = append(byNeed[need], s.Name)
+			if need != nodeconfig.Unknown || !f.Inventory.BootsLocally(n) { // a redeployment skips a node that boots from its disk
+				byNeed[need] = append(byNeed[need], s.Name)
+			}
 		}
 	}
 	for _, note := range settingsNotes {

@@ -38,6 +38,8 @@ func objectStories() []string {
 		"bmcs redfish other-keys accept other-keys login delete bmc-step accept add bmc-address bmc-step card next-step new-address delete undo",
 		"bmcs redfish login delete accept-key add accept-key redfish delete",
 		"bmcs derived-login bmc-password login login group-vlan node-vlan tagged undo untagged numbered-init numbered-setup",
+		// The maintenance of a node outlasts its machine.
+		"maintenance card undo undo:2",
 		// Further boot cards.
 		"fixed other-card taken-card take-card undo swap-cards undo card undo delete taken-card undo:1 undo undo:3 no-card other-card",
 		// Accounts and kernel options.
@@ -65,6 +67,7 @@ var objectDocuments = map[string]string{
 	"dhcp6":          `{"networks": {"rack6": {"network": "fd00:66::/64", "gateway": "fd00:66::1", "dhcp": true}}, "groups": {"compute": {"interfaces": {"BOOTIF": {"6": "rack6"}}}}}`,
 	"group-vlan":     `{"groups": {"compute": {"interfaces": {"BMC": {"vlan": 11}}}}}`,
 	"node-vlan":      `{"nodes": {"n1": {"bmc_vlan": 12}}}`,
+	"maintenance":    `{"nodes": {"n1": {"maintenance": "ticket 4712"}}}`,
 	"bmc-password":   `{"bmcsetups": {"base": {"password": "other"}}}`,
 	"no-bmcs":        `{"groups": {"compute": {"interfaces": {"BMC": null}}}}`,
 	"factory":        `{"nodes": {"n1": {"bmc_user": "ADMIN", "bmc_password": "label"}}}`,

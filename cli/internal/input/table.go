@@ -53,7 +53,7 @@ func ReadTable(file string, content []byte, o TableOptions) (_ *Document, notes 
 		return nil, nil, err
 	}
 	s.joinHeader(&o)
-	t := tableReader{sheet: s, Document: newDocument(file), nodes: inventory.Objects[inventory.NodeSpec]{}, filled: map[int]bool{}}
+	t := tableReader{sheet: s, Document: newDocument(file), nodes: inventory.Objects[inventory.NodeSpec]{}, filled: map[int]bool{}, fields: o.fields}
 	t.networks = o.Networks
 	t.unread = map[int]*unreadColumn{}
 	if t.columns, err = o.columnsOf(s); err != nil {
@@ -88,6 +88,7 @@ type tableReader struct {
 	columns  []column
 	nodes    inventory.Objects[inventory.NodeSpec]
 	networks map[string][]netip.Prefix
+	fields   []string // the keys that are no interfaces
 
 	unread    map[int]*unreadColumn
 	filled    map[int]bool // the skipped columns with values
@@ -325,7 +326,7 @@ func western(text string) string {
 // setField sets the field or interface of a column.
 func (t *tableReader) setField(n *inventory.Patch[inventory.NodeSpec], key, text string) error {
 	for _, f := range inventory.FieldsOf("node") {
-		if f.Name != key {
+		if f.Name != key || !slices.Contains(t.fields, key) {
 			continue
 		}
 		v, err := f.Parse(text)

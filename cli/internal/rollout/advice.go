@@ -80,7 +80,7 @@ func (r *rollout) blamesVersion(n *node) bool {
 
 // causeOf returns a note about a failure that a rollback would not correct, or "".
 func causeOf(n *node) string {
-	setAside := "Until it is repaired, `luna node set " + n.Node + " maintenance=broken` leaves it out"
+	setAside := "To leave the node out until it is repaired, run `luna node set " + n.Node + " maintenance=broken`"
 	others := plural.Count(n.afterwards.Others, "other node runs this version", "other nodes run this version")
 	switch suspect := inventory.Suspect(n.afterwards.Suspect); {
 	case suspect == inventory.SuspectSettings:
@@ -90,7 +90,7 @@ func causeOf(n *node) string {
 	case suspect == inventory.SuspectMachine && n.failure != noBoot && n.afterwards.Others > 0:
 		return others + ", so suspect the machine. " + setAside
 	case suspect == inventory.SuspectMachine:
-		return "suspect the machine. " + setAside
+		return "the failure concerns only this machine. " + setAside
 	case !n.afterwards.Excused:
 		return ""
 	}

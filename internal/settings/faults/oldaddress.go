@@ -143,7 +143,7 @@ func (p past) search(object, name string, settings any) []fault {
 	_ = json.Unmarshal(text, &fields)
 	var found []string
 	for _, field := range slices.Sorted(maps.Keys(fields)) {
-		if field == "comment" || strings.Contains(field, "password") {
+		if field == "comment" || field == "maintenance" || strings.Contains(field, "password") {
 			continue
 		}
 		for _, a := range addressesIn(fmt.Sprint(fields[field])) {
