@@ -83,7 +83,8 @@ var mayImport = map[string][]string{
 
 	"cmd/luna/internal/firstgc": {},
 
-	"cli": {"internal/node/maintenance", 
+	"cli": {
+		"internal/node/maintenance",
 		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/slurm", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/formats/backup", "internal/image/oci",
 		"internal/image/source", "internal/settings/lineage", "internal/node/hardware",
 		"internal/text/selection", "internal/formats/oldclient", "internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodesync", "cli/internal/rollout", "internal/text/hostlog", "internal/text/textfile", "inventory", "legacy", "netguard",

@@ -48,7 +48,7 @@ type Canary struct {
 	Rollout string    `json:"rollout"`        // that has selected the node
 	Since   time.Time `json:"since,omitzero"` // last turn with the system
 	// Minor reports that the healthy return of another node counts more. The node only tries kexec, was in a batch without a canary,
-	// is unwell, or has failed with a proven system.
+	// or has failed with a proven system.
 	Minor   bool    `json:"minor,omitempty"`
 	Failure Failure `json:"failure,omitzero"`
 }

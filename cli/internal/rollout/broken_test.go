@@ -113,6 +113,22 @@ var brokenStories = map[string]func(w *world){
 		w.expect("n1,n3", with("check"), "", "failed .* pending; the current node n1 has failed") // the check may be wrong
 		w.expect("*", with("check"), "n3 reset", "failed .* current redeployed; the current node n1 has failed")
 	},
+	"a node that was switched off in good health can condemn a change": func(w *world) {
+		w.powerOff(w.hosts[0])
+		w.pack("init")
+		w.expect("n1", with("force"), "n1 on", "failed .*; the canary n1 has failed")
+		w.expectWarnings(1)
+	},
+	"a repaired machine gets the draft for which it is the canary": func(w *world) {
+		w.stage()
+		w.hang(w.hosts[0])
+		w.locked(func() { w.hosts[0].isDefective = false })
+		w.pack("")
+		w.expectCanaries("n1", with(""), "n1")
+		if w.hosts[0].version != w.versions[1] {
+			w.t.Errorf("n1 runs version %s", w.hosts[0].version)
+		}
+	},
 	"a node in maintenance obeys only its own name": func(w *world) {
 		w.setMaintenance("n1", "ticket 4712")
 		w.pack("")

@@ -51,7 +51,7 @@ type world struct {
 	isLossy  bool      // answers get lost, and records of restarts are late
 	printed  []string  // the progress and the notes of the last command
 	restarts []string  // "NODE METHOD"
-	// victims has the nodes that a rollout has sent into a fault, by the change with the fault.
+	// victims has the healthy nodes that a rollout has sent into a fault, by the change with the fault.
 	victims map[string]map[string]bool
 	// condemned has the broken versions whose failure the heads have learned.
 	condemned map[string]bool
@@ -88,6 +88,7 @@ type host struct {
 	canaryOf []string // the versions for which it has had the turn of a canary
 	cameUp   []string // the versions with which it has started
 	unseen   []string // the faults that no rollout can notice, because no settled host of the group showed the opposite at its restart
+	wasWell  bool     // at the last restart by a rollout, or before it was switched off
 	isTried  bool     // the host has loaded a system in its last turn
 	runs     bool
 	starts   bool      // the system answers pings, and is about to start its SSH server
@@ -371,6 +372,9 @@ const outside = "lpower"
 func (w *world) powerOff(h *host) {
 	w.locked(func() {
 		w.logf("%s is switched off", h.name)
+		if !h.isOff {
+			h.wasWell = h.isHealthy()
+		}
 		w.stop(h)
 		h.isOff = true
 		n, _ := w.machine.View().Node(h.name)
@@ -453,12 +457,13 @@ func (w *world) load(h *host, method string, granted int) {
 	if !strings.HasPrefix(h.file, "good") {
 		causes["any variable"] = fmt.Sprintf("file %q with version %s in group %s, after change %d", h.file, h.version, h.group, w.epoch)
 	}
+	hadNothingToLose := last.Unwell && !h.wasWell
 	for _, cause := range causes {
 		if w.victims[cause] == nil {
 			w.victims[cause] = map[string]bool{}
 		}
 		if _, known := w.victims[cause][h.name]; !known {
-			w.victims[cause][h.name] = !slices.Contains(h.raced, h.version)
+			w.victims[cause][h.name] = !slices.Contains(h.raced, h.version) && !hadNothingToLose
 		}
 	}
 }
@@ -697,6 +702,9 @@ func (p *process) Busy(_ context.Context, nodes string) ([]string, error) {
 func (p *process) restart(h *host, method string) {
 	n, _ := p.machine.View().Node(h.name)
 	h.unseen = nil
+	if !h.isOff {
+		h.wasWell = h.isHealthy()
+	}
 	hasAdmitted := p.machine.View().Attempt(n.ID).Keys != ""
 	witnesses := slices.DeleteFunc(slices.Clone(p.hosts), func(other *host) bool {
 		peer, _ := p.machine.View().Node(other.name)

@@ -239,7 +239,7 @@ func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 		a = l.newAttempt(a, r, w, f, d)
 	}
 	if d.verdict == asCanary {
-		l.enter(a.System, inventory.Canary{Node: f.ID, Name: w.Node, Rollout: r.Rollout, Since: l.Now, Minor: d.onlyKexec || a.Unwell})
+		l.enter(a.System, inventory.Canary{Node: f.ID, Name: w.Node, Rollout: r.Rollout, Since: l.Now, Minor: d.onlyKexec})
 	}
 	a.Rollout = r.Rollout
 	if d.verdict == repeatAnswer {

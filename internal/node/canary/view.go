@@ -47,9 +47,10 @@ func (v *View) facts(name string) (Facts, bool) {
 	status := nodestate.StatusOf(v.inv, n)
 	f := Facts{ID: n.ID, Group: n.Group, State: v.review.State(n), Local: v.inv.BootsLocally(n), Own: v.settings.Own(n)}
 	if len(status.Boots) > 0 {
-		f.ByFirmware = boothistory.Reached(status.Boots[len(status.Boots)-1], inventory.StageAddress)
+		last := status.Boots[len(status.Boots)-1]
+		f.ByFirmware = boothistory.Reached(last, inventory.StageAddress)
+		f.RanWell = boothistory.Reached(last, inventory.StageUp) || v.inv.Attempt(n.ID).Healthy.After(last.Start)
 	}
-	f.RanWell = status.Stage == inventory.StageSuccess && boothistory.RanWell(v.inv, n) == f.State.Version
 	f.Refuses = status.Failed && released.RefusesForeignData(status.Message)
 	if status.Restored {
 		f.Restored = boothistory.Version(n, status)
