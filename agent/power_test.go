@@ -91,6 +91,23 @@ func TestSetupNeedsAdmin(t *testing.T) {
 
 // TestPowerWithPasswords: an operator switches nodes and sees no password. Luna uses the old password until
 // the node reports the new password.
+// An administrator repeats lpower on for the stragglers of a group, while the other nodes start their systems.
+func TestPowerOnDuringABoot(t *testing.T) {
+	t.Parallel()
+	h := agenttest.Start(t, "h1")
+	agenttest.Init(t, h)
+	bmcs(t, h, "127.252.10.0/24")
+	l, at := login(t, h, "node001")
+	bmcsim.Start(t, at, l.User, l.Password).SetPower(true)
+	installed := inventory.Status{Stage: inventory.StageSuccess, Time: time.Now(), Head: "h1"}
+	h.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: installed}}})
+	power(t, h.Client, "node001", api.PowerRequest{Do: "on"})
+	states, err := h.Client.States(t.Context(), "node001")
+	if err != nil || states[0].State != api.NodeBooted {
+		t.Errorf("%+v, %v", states, err)
+	}
+}
+
 func TestPowerSkipsMaintenance(t *testing.T) {
 	t.Parallel()
 	h := agenttest.Start(t, "h1")

@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -97,6 +98,13 @@ func (l *nodeListing) run(ctx context.Context, s *session) error {
 	nodes, err := l.selected(ctx, s, states)
 	if err != nil {
 		return err
+	}
+	reasons := maintenance.Reasons{}
+	for _, n := range nodes {
+		reasons.Add(n.Name, n.Maintenance)
+	}
+	if l.out.isBordered() && len(reasons) > 0 { // scripts know the columns of this table
+		s.note("in maintenance: %s", reasons)
 	}
 	return l.out.print(s.stdout(), nodes, func() *view.Table { return l.table(nodes) })
 }

@@ -378,7 +378,7 @@ var furtherRules = []rule{
 		cause:   "the last redeployment of the node has failed: {reason}",
 		remedies: remedies{
 			try("luna node show {node}", "show the last boots and their problems"),
-			try("luna node redeploy {nodes}", "after the correction, and when no job runs: try again with the same options", restarts),
+			try("luna node redeploy {nodes} --force", "after the correction, and when no job runs: try again with the same options", restarts),
 		},
 	},
 	{

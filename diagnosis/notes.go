@@ -54,6 +54,8 @@ func Notes(f Facts) (notes []api.Finding) {
 		isSelected[name] = true
 	}
 	settings := nodeconfig.Compare(f.Inventory)
+	trials := canary.NewView(f.Inventory, f.Now)
+	hasFailed := func(w canary.Warning) bool { return w.OfSettings }
 	byNeed := map[nodeconfig.Need][]string{}
 	for _, s := range f.States {
 		n, exists := f.Inventory.Node(s.Name)
@@ -61,7 +63,9 @@ func Notes(f Facts) (notes []api.Finding) {
 		runs := s.State == api.NodeUp || nodestate.MayRun(s)
 		if exists && isAsked && runs && !s.Outdated {
 			need := settings.Need(n)
-			if need != nodeconfig.Unknown || !f.Inventory.BootsLocally(n) { // a redeployment skips a node that boots from its disk
+			isSkipped := need == nodeconfig.Unknown && f.Inventory.BootsLocally(n) // by the advised redeployment
+			isRefused := need == nodeconfig.Restart && slices.ContainsFunc(trials.WarningsOf(n), hasFailed)
+			if !isSkipped && !isRefused {
 				byNeed[need] = append(byNeed[need], s.Name)
 			}
 		}

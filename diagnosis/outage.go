@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/clustervision/luna/api"
 )
 
 // outageGap is the longest time between the silences of two nodes with a common cause. The heads need up to a minute to notice each.
@@ -34,12 +36,12 @@ type outage struct {
 
 // findOutages gives an outage to each node in service that has fallen silent.
 func (s *site) findOutages() {
-	silent := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return !n.hasFallenSilent() || n.InMaintenance() })
-	slices.SortFunc(silent, func(a, b *node) int { return a.state.Since.Compare(b.state.Since) })
+	silent := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return n.silentSince().IsZero() || n.InMaintenance() })
+	slices.SortFunc(silent, func(a, b *node) int { return a.silentSince().Compare(b.silentSince()) })
 	var o *outage
 	for i, n := range silent {
-		if i == 0 || n.state.Since.Sub(silent[i-1].state.Since) > outageGap {
-			o = &outage{start: n.state.Since, answers: map[string]int{}}
+		if i == 0 || n.silentSince().Sub(silent[i-1].silentSince()) > outageGap {
+			o = &outage{start: n.silentSince(), answers: map[string]int{}}
 		}
 		n.outage = o
 		o.nodes++
@@ -48,6 +50,20 @@ func (s *site) findOutages() {
 			o.answers[power]++
 		}
 	}
+}
+
+// silentSince returns when a system has stopped answering, or else the zero time. A loop counts if the BMC is silent too, because
+// somebody may have restarted the machine a few times, and then unplugged it.
+func (n *node) silentSince() time.Time {
+	power, _ := n.askedPower()
+	hasLoopEnded := n.state.State == api.NodeLooping && !n.status.Up && power == bmcSilent
+	switch {
+	case n.hasFallenSilent():
+		return n.state.Since
+	case hasLoopEnded:
+		return n.status.UpSince
+	}
+	return time.Time{}
 }
 
 // askedPower returns "on", "off" or bmcSilent, and "" for a BMC that is slow or refuses the request.

@@ -131,3 +131,21 @@ func TestResetDuringABoot(t *testing.T) {
 	c.report(t, time.Minute, inventory.Status{SwitchedOn: now.Add(-time.Minute)})
 	ruleFor(t, ruleBooting, c.explain(api.NodeState{State: api.NodeBooting}, "node001"))
 }
+
+func TestOutageAfterRestartsByHand(t *testing.T) {
+	c := newCluster(t)
+	c.report(t, 9*time.Minute, inventory.Status{Stage: inventory.StageSuccess})
+	for ago, isUp := range []bool{true, false} {
+		c.report(t, time.Duration(8-ago)*time.Minute, inventory.Status{Up: isUp, UpSince: now.Add(-time.Duration(8-ago) * time.Minute)})
+	}
+	all := Explain(Facts{
+		Now: now, Inventory: c.View(), Power: map[string]api.PowerResult{"node001": noAnswer, "node002": noAnswer},
+		States: []api.NodeState{
+			{Name: "node001", State: api.NodeLooping, Since: now.Add(-30 * time.Minute)},
+			{Name: "node002", State: api.NodeDown, Since: now.Add(-7 * time.Minute)},
+		},
+	})
+	if len(all) != 1 || all[0].Rule != "no-power" || len(all[0].Nodes) != 2 {
+		t.Errorf("%+v", all)
+	}
+}

@@ -78,7 +78,7 @@ func runsFailedChange(n *node) *match {
 }
 
 // othersRunning returns the number of other nodes that show that the version of a bad boot works. They show it if a rollout has said
-// so, or if they have come up in the same group, and the node has not.
+// so or has proven the version, or if they have come up in the same group, and the node has not.
 func (n *node) othersRunning(version string) (count int) {
 	inv := n.site.Inventory
 	if version == "" || inv.Proof(version).HasFailed(n.Group) {
@@ -86,7 +86,8 @@ func (n *node) othersRunning(version string) (count int) {
 	}
 	suspect := n.lastFailure().Suspect
 	isAcquitted := n.isRejected() && (suspect == inventory.SuspectMachine || suspect == inventory.SuspectSettings)
-	if !isAcquitted && n.hasStarted() {
+	isProven := len(n.boots) > 0 && n.hasProvenVersion(n.boots[len(n.boots)-1])
+	if !isAcquitted && !isProven && n.hasStarted() {
 		return 0
 	}
 	count = n.site.goodRuns(n.Group)[version]

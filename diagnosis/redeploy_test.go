@@ -106,6 +106,17 @@ func TestVersionOfOtherNodesIsNotSuspected(t *testing.T) {
 	}
 }
 
+func TestProvenVersionIsNotSuspected(t *testing.T) {
+	s := newStory(t, "2h", "pack", "1m", "failed")
+	s.runOn("node002")
+	proof := s.View().Proof(s.version)
+	proof.Trials = []inventory.Trial{{Returned: true, SSH: true}}
+	s.do(t, s.ago, inventory.RecordRollout{Proofs: []inventory.Proof{proof}})
+	if f := s.finding("failed-redeployment", api.NodeUp); strings.Contains(fmt.Sprint(f.Remedies), "rollback") {
+		t.Errorf("remedies %v", f.Remedies)
+	}
+}
+
 func TestNodeWithAFailedVersion(t *testing.T) {
 	s := newStory(t, "2h", "pack", "1m", "failed")
 	s.runOn("node002")

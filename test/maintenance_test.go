@@ -75,7 +75,7 @@ func TestNodesInMaintenance(t *testing.T) {
 		"node list maintenance -o plain":    `node005 +down .* ticket 4712\n$`,
 		"node status":                       `maintenance +4 +node\[002-005\].* ticket 4712 \(down\)`,
 		"node redeploy node00[1-2] --force": `node\[001-002\].*skipped.*maintenance`,
-		"apply --dry-run -f " + export:      `ends the maintenance of node\[001-005\] \(ticket 4712\)`,
+		"apply --dry-run -f " + export:      `the maintenance of node\[001-005\] \(ticket 4712\) is over`,
 	} {
 		out, err := h.Host.Command(ctx, append(program, strings.Fields(command)...)...).CombinedOutput()
 		if err != nil || !regexp.MustCompile(want).Match(out) {

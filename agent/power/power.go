@@ -260,10 +260,16 @@ func (p *Controller) switched(n *inventory.Node, op bmc.Op, o bmc.Outcome, begin
 		return nodestate.Shutdown(inv, n, begin)
 	case op == bmc.Off, op == bmc.Shutdown:
 		return nodestate.SwitchOff(n, p.mesh.Clocks.Now().UTC())
-	case op == bmc.Cycle, op == bmc.Reset, op == bmc.On && !nodestate.StatusOf(inv, n).Up:
+	case op == bmc.Cycle, op == bmc.Reset, op == bmc.On && !seemsOn(nodestate.StatusOf(inv, n), begin):
 		return nodestate.Restart{At: begin}.Records(inv, n)
 	}
 	return nil
+}
+
+// seemsOn reports whether a node answers pings or is in the middle of a boot, so that the operation on begins no further boot.
+func seemsOn(s *inventory.Status, now time.Time) bool {
+	isBooting := s.Stage != "" && s.UpSince.IsZero() && now.Sub(s.Time) < nodestate.StartTime()
+	return s.Up || isBooting
 }
 
 // store records which nodes an administrator has switched off or on, and where their BMCs are. Without a leader, the operation

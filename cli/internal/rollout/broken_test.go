@@ -154,6 +154,25 @@ var brokenStories = map[string]func(w *world){
 		w.expectCanaries("*", with("settings"), "n2")
 		w.expectWarnings(0)
 	},
+	"a canary that still hangs in its boot tries the correction": func(w *world) {
+		w.pack("kernel")
+		short := with("")
+		short.Timeout = 10 * time.Second
+		w.expect("*", short, "n1 reset", n1Fails)
+		w.pack("script")
+		w.expect("*", with(""), "n1 reset", n1Fails)
+	},
+	"the status names a command that works for a canary that is off": func(w *world) {
+		w.expectCanaries("*", with("force"), "n1")
+		w.setOptions("init=bad")
+		w.expect("*", with("settings"), "n1 reset", n1Fails)
+		w.powerOff(w.hosts[0])
+		w.setOptions("good")
+		w.expect("*", with("settings"), "", "skipped pending "+n1Stops)
+		w.expectText("luna node redeploy n1 --force$")
+		w.expect("n1", with("force"), "n1 on", "redeployed")
+		w.expectWarnings(0)
+	},
 	"an overruled canary does not try again first": func(w *world) {
 		w.hosts[0].isDefective = true
 		w.pack("")
@@ -209,6 +228,21 @@ func TestBrokenMachines(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { story(newWorld(t, 0, 3, 0)) })
 		})
 	}
+}
+
+func TestThreeFailuresInTheLastBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 0, 4, 0)
+		w.advice = "luna osimage rollback compute"
+		w.pack("")
+		for _, h := range w.hosts[1:] {
+			h.isDefective = true
+		}
+		tolerant := with("")
+		tolerant.MaxFailures = 9
+		const verdict = `n\[2-4\] failed, so the change itself counts as failed; luna osimage rollback compute; .*`
+		w.expect("*", tolerant, "n1 reset, n2 reset, n3 reset, n4 reset", "redeployed failed .*; "+verdict)
+	})
 }
 
 // TestSequencesWithBrokenMachines has 20 machines, of which a tenth are dead, hung or in maintenance from the start. Each good change

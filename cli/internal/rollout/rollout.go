@@ -248,7 +248,7 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 	if batch != nil {
 		err = r.run(ctx, batch)
 	}
-	r.readFailures(ctx, only(batch, func(n *node) bool { return n.State == Failed && n.Canary }))
+	r.readFailures(ctx, only(batch, func(n *node) bool { return n.State == Failed && n.action != test }))
 	return r.review(batch), err
 }
 
@@ -306,6 +306,9 @@ func (r *rollout) review(batch []*node) string {
 	}
 	if len(failed) > r.MaxFailures {
 		return fmt.Sprintf("%s failed, and the limit of failures is %d", hostlist(failed), r.MaxFailures)
+	}
+	if slices.ContainsFunc(failed, func(n *node) bool { return n.afterwards.Damaged }) {
+		return hostlist(failed) + " failed, so the change itself counts as failed"
 	}
 	r.missed = append(r.missed, only(batch, func(n *node) bool { return n.Canary && n.State == Missed })...)
 	if only(batch, func(n *node) bool { return n.State == Redeployed }) != nil {

@@ -264,6 +264,9 @@ func (t *turn) test(ctx context.Context) {
 		if !standing.Proven && standing.Failure == "" {
 			t.Notes = append(t.Notes, "no canary has tried this version, so other nodes still boot it. If it is at fault, roll it back")
 		}
+		if standing.Excused {
+			t.Notes = append(t.Notes, "after a repair, --force restarts the node")
+		}
 		if lack.kind == final && !standing.Exact {
 			t.Notes = append(t.Notes, "the settings have changed since this boot: --force restarts the node, and --overrule accepts it after a sync")
 		} else if standing.Settings == api.SettingsSync {

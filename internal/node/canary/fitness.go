@@ -38,7 +38,8 @@ func (l *Ledger) isBroken(w TurnWish, f Facts) bool {
 
 // isDamaged reports whether a node was healthy before a turn whose change has failed on it, or that has no result.
 func (l *Ledger) isDamaged(a inventory.Attempt) bool {
-	if a.Open {
+	hasOnlyWaited := !a.Restart && a.Failure.Reason != "" && a.Failure.System == inventory.System{} // for the boot of an earlier turn
+	if a.Open || hasOnlyWaited {
 		return !a.Unwell
 	}
 	trial := l.trial(a.Failure.System)

@@ -186,7 +186,7 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.War
 		text := fmt.Sprintf("%s have failed on %s, and reach every node that boots", cause, same)
 		w := finding.New("failed-settings", text, finding.Subjects{"group": g.Name, "nodes": same})
 		if !isAtHand {
-			w.Text += ". If the machine was at fault, let another node try them"
+			w.Text += ". Correct them, or if the machine was at fault, let another node try them"
 			return finding.EndingWith(w, "luna node redeploy %"+g.Name+" --settings --overrule"+option, finding.Restarts)
 		}
 		return finding.EndingWith(w, "luna why "+same)
@@ -198,7 +198,7 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.War
 		text := fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots", cause, changed)
 		w := finding.New("untried-settings", text, finding.Subjects{"group": g.Name, "nodes": changed})
 		nodes, _ := inventory.ExpandHostlist(changed) // valid, because the heads have made it
-		return finding.EndingWith(w, "luna node redeploy "+changed+option+SpareDrafts(v.inv, nodes), finding.Restarts)
+		return finding.EndingWith(w, "luna node redeploy "+changed+" --force"+option+SpareDrafts(v.inv, nodes), finding.Restarts)
 	}
 	return none
 }

@@ -86,10 +86,10 @@ func Warnings(c inventory.Command, before, after *inventory.Inventory) (warnings
 		}
 	}
 	if len(begun) > 0 {
-		warnings = append(warnings, "this puts nodes into maintenance: "+begun.String()+". To return a node to service, run `luna node set NODE maintenance=`")
+		warnings = append(warnings, "these nodes are in maintenance: "+begun.String()+". To return a node to service, run `luna node set NODE maintenance=`")
 	}
 	if len(ended) > 0 {
-		warnings = append(warnings, "this ends the maintenance of "+ended.String()+", so commands for their groups reach them again")
+		warnings = append(warnings, "the maintenance of "+ended.String()+" is over, so commands for whole groups apply again")
 	}
 	return warnings
 }
