@@ -129,6 +129,15 @@ var brokenStories = map[string]func(w *world){
 			w.t.Errorf("n1 runs version %s", w.hosts[0].version)
 		}
 	},
+	"the advice takes a broken machine back from a draft": func(w *world) {
+		w.stage()
+		w.hang(w.hosts[0])
+		w.pack("")
+		w.expect("n1", with(""), "n1 reset", "failed .*")
+		if option := canary.SpareDrafts(w.machine.View(), []string{"n1"}); option != " --promoted" {
+			w.t.Errorf("the option is %q", option)
+		}
+	},
 	"a node in maintenance obeys only its own name": func(w *world) {
 		w.setMaintenance("n1", "ticket 4712")
 		w.pack("")

@@ -33,6 +33,7 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 		n.api = d
 		n.To = d.Wanted
 		n.Canary = false
+		n.Maintenance = d.State.Maintenance
 		nodes = append(nodes, n)
 	}
 	r.probe(ctx, nodes)

@@ -33,6 +33,8 @@ type Result struct {
 	Seconds float64  `json:"seconds,omitempty"`
 	Reason  string   `json:"reason,omitempty"`
 	Notes   []string `json:"notes,omitempty"` // such as why a method was given up, and what a planned restart erases
+
+	Maintenance string `json:"maintenance,omitempty"` // reason, if the node is in maintenance
 }
 
 // Report is the result of a rollout.

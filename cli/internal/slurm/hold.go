@@ -97,6 +97,8 @@ func (h *hold) decide(name string, r rollout.Result, now node) change {
 		luna = "restarted, but not verified"
 	case !h.has(now) && !isDrainedMeanwhile:
 		return change{}
+	case r.State == rollout.Skipped && r.Maintenance != "":
+		luna = "in maintenance: " + r.Maintenance
 	case r.State == rollout.Redeployed && before.next == "DOWN":
 		site = cmp.Or(site, "reboot complete")
 		luna = ""

@@ -70,6 +70,7 @@ func TestReboot(t *testing.T) {
 		"text of a node":     {result: rollout.Result{State: rollout.Failed, Reason: "\"\nState=IDLE\x00"}, want: "FAIL RESUME DRAIN=\"luna: failed: \" State=IDLE\ufffd\""},
 		"interrupted":        {result: rollout.Result{State: rollout.Restarted}, want: `FAIL RESUME DRAIN="luna: restarted, but not verified"`},
 		"untouched":          {want: "FAIL RESUME"},
+		"in maintenance":     {result: rollout.Result{State: rollout.Skipped, Maintenance: "fan"}, want: `FAIL RESUME DRAIN="luna: in maintenance: fan"`},
 		"without ASAP":       {before: controller{state: "DOWN+REBOOT_ISSUED", reason: "reboot requested"}, want: "FAIL RESUME"},
 		"unknown":            {unknown: true, result: bad, want: "FAIL RESUME"},
 		"no head":            {headError: errors.New("no head"), result: bad, want: "FAIL RESUME"},

@@ -92,7 +92,8 @@ func SpareDrafts(inv *inventory.Inventory, nodes []string) string {
 		if !hasVersion || isPinned || !inv.IsDraft(newest, g.ID) {
 			continue
 		}
-		if isTrying := last.IsUnsettled() && last.System.Version == newest.ID; !isTrying {
+		keepsDraft := last.Open || !last.Unwell // an unwell node leaves its trial when it fails
+		if isTrying := last.IsUnsettled() && last.System.Version == newest.ID; !isTrying || !keepsDraft {
 			return " --promoted"
 		}
 	}
