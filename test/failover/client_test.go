@@ -26,6 +26,7 @@ type client struct {
 	wire            *wire
 	in              chan received
 	requestInterval time.Duration // average time between two exchanges, 0 for the default
+	isFirmware      bool          // the requests come from a PXE ROM
 	gapTimer
 }
 
@@ -111,6 +112,10 @@ func (c *client) attempt(ctx context.Context, began time.Time, retry time.Durati
 // ask sends a request and waits for the answer.
 func (c *client) ask(ctx context.Context, p *dhcpv4.DHCPv4, began time.Time, timeout time.Duration) (received, error) {
 	p.NumSeconds = uint16(time.Since(began) / time.Second)
+	if c.isFirmware {
+		p.UpdateOption(dhcpv4.OptClassIdentifier("PXEClient:Arch:00000:UNDI:002001"))
+		p.UpdateOption(dhcpv4.OptGeneric(dhcpv4.OptionClientSystemArchitectureType, []byte{0, 0}))
+	}
 	c.wire.offerLog.addRequest(p)
 	if err := c.wire.send(c.mac, p); err != nil && ctx.Err() == nil && !errors.Is(err, net.ErrClosed) {
 		return received{}, fmt.Errorf("%s: ask: %w", c.mac, err)

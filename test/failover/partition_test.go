@@ -248,8 +248,25 @@ func (p *partitionTest) replaceNode(t *testing.T) []edit {
 	}
 }
 
-// replaceMAC changes the MAC address of a node.
+// boot lets the firmware of a node ask for its address, and waits until the heads have recorded the boot.
+func (p *partitionTest) boot(t *testing.T, name string) {
+	t.Helper()
+	firmware := p.majority.machine(name)
+	firmware.isFirmware = true
+	_, err := firmware.lease(t.Context())
+	must(t, err)
+	must(t, site.Until(t.Context(), 30*time.Second, name+" has begun a boot", func() error {
+		stage, _, err := p.admin.Stage(t.Context(), name)
+		if err == nil && stage == "" {
+			err = errors.New("no stage")
+		}
+		return err
+	}))
+}
+
+// replaceMAC changes the MAC address of a node. The address of a machine that has never booted would be free at once.
 func (p *partitionTest) replaceMAC(t *testing.T) []edit {
+	p.boot(t, partitionName(p.next))
 	name, address := p.nextNode(t)
 	newOwner := p.newOwner(t, "card-"+name)
 	return []edit{{
