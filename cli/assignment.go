@@ -39,7 +39,8 @@ func (ch *fieldChanges) assign(text string) error {
 		return nil
 	}
 	isAddress := isAddressValue(value) && sign == "" && ch.object == "node"
-	if !ok || len(sign) > 1 || (isAddress && yieldsToInterface(field)) {
+	meansInterface := isAddress && yieldsToInterface(field)
+	if !ok || len(sign) > 1 || meansInterface {
 		return ch.assignInside(fieldOfKey(ch.object, base), sign, value)
 	}
 	return ch.put(ch.fields, field, base, sign, value)

@@ -95,7 +95,8 @@ func lacksPower(n *node) *match {
 		m.evidence = []string{fmt.Sprintf("the BMCs are silent too: %d of %d that were asked", o.answers[bmcSilent], o.asked)}
 		return m
 	}
-	if o.asked > 0 || o.nodes < several || n.stoppedAtStart() || networkIsSilent(n) != nil {
+	suggestsOutage := o.asked == 0 && o.nodes >= several
+	if !suggestsOutage || n.stoppedAtStart() || networkIsSilent(n) != nil {
 		return nil
 	}
 	m.evidence = []string{fmt.Sprintf("%d nodes have fallen silent together", o.nodes)}

@@ -181,7 +181,9 @@ func (r *rollout) planTest(ctx context.Context, n *node, peers *peers) {
 	health := n.neededHealth(ctx, peers)
 	lack, _ := health.Lack(n.api.State, n.access.hasSSH())
 	looksWell := lack == "" && (n.access.hasLogin || !health.Login)
-	n.isUnwell = s.Excused || n.wasOverruled || (!looksWell && s.Failure == "" && !s.Damaged)
+	mayBeDamaged := s.Failure != "" || s.Damaged
+	brokeByItself := !looksWell && !mayBeDamaged
+	n.isUnwell = s.Excused || n.wasOverruled || brokeByItself
 	if !r.DryRun {
 		if !looksWell || r.Check != "" || s.Failure != "" {
 			n.State = Pending

@@ -90,7 +90,8 @@ func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool, 
 		}
 		o.facts[s.Name] = f
 		all[i].Standing = o.ledger.Standing(f, o.peers[d.Wanted])
-		mayBeCanary := s.State == api.NodeBooting || nodestate.IsTrying(s, d.Wanted) || (s.Version == d.Wanted && s.Up) // of an earlier command
+		runsWanted := s.Version == d.Wanted && s.Up
+		mayBeCanary := s.State == api.NodeBooting || nodestate.IsTrying(s, d.Wanted) || runsWanted // of an earlier command
 		if !all[i].Standing.Known {
 			all[i].Standing.Damaged = mayBeCanary
 		}

@@ -55,7 +55,8 @@ func (l *Ledger) blockers(f Facts) (all []blocker) {
 // isStillBroken reports whether a canary is in the group and in service, and has not been healthy since a change has damaged it.
 func (l *Ledger) isStillBroken(c inventory.Canary, group inventory.ID) bool {
 	n, exists := l.inv.NodeByID(c.Node)
-	if !exists || n.Group != group || n.InMaintenance() || c.Failure.Suspect == inventory.SuspectMachine {
+	servesGroup := exists && n.Group == group && !n.InMaintenance()
+	if !servesGroup || c.Failure.Suspect == inventory.SuspectMachine {
 		return false
 	}
 	a := l.attempt(c.Node)
