@@ -67,8 +67,7 @@ func (s Site) nameServers(n *inventory.Network, mac inventory.MAC) (servers []ne
 	return servers[:min(len(servers), maxNameServers)]
 }
 
-// planInterfaces returns the network interfaces of the installed system. The default route of each address family uses the
-// boot interface, or else the first interface whose network has a gateway.
+// planInterfaces returns the network interfaces of the installed system.
 func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []PlanInterface {
 	interfaces := []PlanInterface{}
 	boot, _ := g.Interface(inventory.BootIF)
@@ -99,8 +98,7 @@ func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []PlanInterf
 		}
 		interfaces = append(interfaces, p)
 	}
-	keepOneGateway(interfaces, func(p *PlanInterface) *netip.Addr { return &p.Gateway })
-	keepOneGateway(interfaces, func(p *PlanInterface) *netip.Addr { return &p.Gateway6 })
+	s.settleRoutes(interfaces)
 	return interfaces
 }
 
@@ -144,28 +142,10 @@ func appendNew[T comparable](list, more []T) []T {
 	return list
 }
 
-// keepOneGateway keeps the gateway of the boot interface, or else the first gateway, and deletes the others. The function
-// field returns the field for an address family.
-func keepOneGateway(interfaces []PlanInterface, field func(*PlanInterface) *netip.Addr) {
-	router := -1
-	for i := range interfaces {
-		if field(&interfaces[i]).IsValid() && (router < 0 || interfaces[i].Name == inventory.BootIF) {
-			router = i
-		}
-	}
-	for i := range interfaces {
-		if i != router {
-			*field(&interfaces[i]) = netip.Addr{}
-		}
-	}
-}
-
 // add adds the settings of a network. An interface can have an IPv4 and an IPv6 network.
 func (p *PlanInterface) add(c NetworkConfig, withDNS bool) {
-	// A node without an address in the network cannot use the gateway, and the gateway needs no default route to itself.
-	usable := func(own netip.Prefix) bool { return inventory.OnLink(own, c.Gateway) && own.Addr() != c.Gateway }
 	switch {
-	case !slices.ContainsFunc(p.Addresses, usable):
+	case !canUse(p.Addresses, c.Gateway):
 	case c.Gateway.Is4():
 		p.Gateway = c.Gateway
 	default:

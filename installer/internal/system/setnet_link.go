@@ -83,10 +83,7 @@ func settingsOf(p plan.Plan, booted network.Interface) []*settings {
 		s.DHCP = s.DHCP && len(s.Addresses) == 0
 		s.MTU = cmp.Or(s.top().MTU, s.MTU)
 		for _, text := range s.Routes {
-			to, via, _ := strings.Cut(text, "=")
-			prefix, err := netip.ParsePrefix(to)
-			router, err2 := netip.ParseAddr(via)
-			if err == nil && err2 == nil { // the heads accept only valid routes
+			if prefix, router := netconf.ParseRoute(text); prefix.IsValid() && router.IsValid() {
 				s.Static = append(s.Static, route{prefix, router})
 			}
 		}

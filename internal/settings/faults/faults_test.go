@@ -86,6 +86,7 @@ func TestReview(t *testing.T) {
 		{set(`"BMC":{"mtu":1400}`), refused, "in a BMC"},
 		{set(`"ib0":{"routes":["10.50.0.0/16=10.0.0.9"]}`), refused, "in no network of the interface"},
 		{set(`"ib0":{"routes":["fd01::/64=fe80::1"]}`), refused, "in no network of the interface"},
+		{set(`"bond0":{"routes":["0.0.0.0/0=10.0.0.9","0.0.0.0/0=10.0.0.8"]}`), warned, "bond0.routes-=0.0.0.0/0=10.0.0.9"},
 		{set(`"ib0":{"params":"CONNECTED_MODE=yes"}`), refused, "interface 'ib0' of group 'g': line 1 of the params is not in the format of netplan"},
 		{`"networks":{"data":{"mtu":65520}}`, refused, "datagram mode"},
 		{`"networks":{"data":{"ntp_servers":["10.31.255.255"]}}`, refused, "no machine can have the address"},

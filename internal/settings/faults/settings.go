@@ -169,6 +169,7 @@ func ofInterfaces(inv *inventory.Inventory, of *inventory.Group) []fault {
 		g.checkRoutes(l)
 		g.checkTag(l)
 	}
+	g.checkDestinations()
 	if v, err := inv.WantedVersion(of, nil); err == nil {
 		g.checkParams(v.NetworkManagers)
 	}
@@ -231,14 +232,30 @@ func (g *group) checkRoutes(l *link) {
 		}
 	}
 	for _, route := range l.Routes {
-		_, via, _ := strings.Cut(route, "=")
-		router, _ := netip.ParseAddr(via) // the state machine has checked the address
+		_, router := netconf.ParseRoute(route)
 		reaches := func(p netip.Prefix) bool {
 			first, last := inventory.Hosts(p)
 			return inventory.OnLink(p, router) && (router.Is6() || inventory.AddrRange{Start: first, End: last}.Contains(router))
 		}
 		if !slices.ContainsFunc(prefixes, reaches) && (!unknown || prefixes != nil) {
 			g.add(l, entered, "route "+route, "the router of the route %s is in no network of the interface: use a router in its network, or remove the route", route)
+		}
+	}
+}
+
+// checkDestinations finds the routes that nodes do not get, because an earlier route has the same destination.
+func (g *group) checkDestinations() {
+	first := map[netip.Prefix]string{}
+	for _, l := range g.links {
+		for _, route := range l.Routes {
+			to, _ := netconf.ParseRoute(route)
+			removal := l.Name + ".routes-=" + route
+			if first[to] == "" {
+				first[to] = removal
+				continue
+			}
+			g.add(l, warning, "second route "+route, "nodes do not get the route %s, because they use only the first route to %s. "+
+				"Remove it with `luna group set %s %s`, or the first one with `luna group set %[3]s %[5]s`", route, to, g.Name, removal, first[to])
 		}
 	}
 }
