@@ -57,24 +57,31 @@ command copies nothing.
 		if _, gid := ch.fields["gid"]; uid || gid {
 			return s.done(ch.send(ctx, s, s.Add))
 		}
-		return copyAccounts(ctx, s, ch.fields, true)
+		return copyAccounts(ctx, s, copyRequest{given: ch.fields, onlyNew: true})
 	}))
 	return c
 }
 
 func accountUpdate(a *app) *cobra.Command {
+	var r copyRequest
 	c := &cobra.Command{
 		Use:   "update [NAME]",
-		Short: "Copy accounts from this machine again",
+		Short: "Copy accounts from this machine again, or all its users",
 		Long: `Copy accounts from this machine again, for example after a new password or key. NAME can be
-a hostlist. Without NAME, the command copies all accounts that this machine knows. The
-copy replaces values that were set by hand: --dry-run shows the changes.
+a hostlist, and missing accounts are added. Without NAME, the command copies all accounts
+that this machine knows. The copy replaces values that were set by hand: --dry-run shows
+the changes.
+
+With --all, the command also adds all ordinary users of this machine, with their groups.
+It adds neither root nor the users and groups of the system, and it deletes no account.
 
 The command names each SSH key that it removes. The account root also has the keys of
 other heads. So root loses keys only if NAME has root, and root has a key on this machine.`,
-		Example: "  luna account update alice",
-		RunE:    a.do(func(ctx context.Context, s *session) error { return copyAccounts(ctx, s, nil, false) }),
+		Example: "  luna account update alice\n  luna account update --all --except admin",
+		RunE:    a.do(func(ctx context.Context, s *session) error { return copyAccounts(ctx, s, r) }),
 	}
+	c.Flags().BoolVar(&r.all, "all", false, "also add all ordinary users of this machine")
+	c.Flags().StringSliceVar(&r.except, "except", nil, "neither add nor change these accounts")
 	takesName(c, "NAME as an option", false)
 	return c
 }

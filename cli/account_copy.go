@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,8 +14,42 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// copyAccounts adds or updates the accounts of the command from this machine. The given fields have priority.
-func copyAccounts(ctx context.Context, s *session, given map[string]any, adds bool) error {
+// copyRequest has the options of a copy.
+type copyRequest struct {
+	given   map[string]any // fields that have priority
+	onlyNew bool           // an existing account is an error
+	all     bool           // the ordinary users are added
+	except  []string
+}
+
+// names returns the accounts to copy.
+func (r copyRequest) names(ctx context.Context, s *session, present map[string]api.Account) (names []string, err error) {
+	switch {
+	case r.all && s.name != "":
+		return nil, usagef("argument --all: not allowed with NAME")
+	case s.name != "":
+		names, err = inventory.ExpandNames("account", s.name)
+	case r.all:
+		names, err = local.Ordinary(ctx, "/etc/login.defs")
+		fallthrough
+	default:
+		names = slices.AppendSeq(names, maps.Keys(present))
+		slices.Sort(names)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range r.except {
+		if !slices.Contains(names, name) {
+			s.warn("--except %s has no effect: the command would not copy such an account", name)
+		}
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(r.except, name) })
+	return slices.Compact(names), nil
+}
+
+// copyAccounts adds or updates the accounts of the command from this machine.
+func copyAccounts(ctx context.Context, s *session, r copyRequest) error {
 	present, err := s.Accounts(ctx)
 	if err != nil {
 		return err
@@ -23,11 +58,9 @@ func copyAccounts(ctx context.Context, s *session, given map[string]any, adds bo
 	for _, a := range present {
 		c.present[a.Name] = a
 	}
-	names := slices.Sorted(maps.Keys(c.present))
-	if s.name != "" {
-		if names, err = inventory.ExpandNames("account", s.name); err != nil {
-			return err
-		}
+	names, err := r.names(ctx, s, c.present)
+	if err != nil {
+		return err
 	}
 	if err := c.read(ctx, names); err != nil {
 		return err
@@ -35,14 +68,12 @@ func copyAccounts(ctx context.Context, s *session, given map[string]any, adds bo
 	var unknown []string
 	for _, name := range names {
 		switch _, exists := c.present[name]; {
-		case exists && adds && name == "root":
+		case exists && r.onlyNew && name == "root":
 			return inventory.Errorf(inventory.KindExists, "account", name, "account 'root' exists: `luna account set root ssh_keys+=@/root/.ssh/id_ed25519.pub` adds a key of this machine")
-		case exists && adds:
-			return inventory.Errorf(inventory.KindExists, "account", name, "account '%s' exists: `luna account update %[1]s` copies it again", name)
-		case !exists && !adds:
-			return inventory.NotFound("account", name)
+		case exists && r.onlyNew:
+			return inventory.Errorf(inventory.KindExists, "account", name, "account '%s' exists: `luna account update %s` copies existing and new accounts", name, withoutRoot(names))
 		case c.copy(name):
-			maps.Copy(c.fields[name], given)
+			maps.Copy(c.fields[name], r.given)
 		case s.name != "":
 			return inventory.Errorf(inventory.KindNotFound, "account", name, "this machine has no user and no group '%s': create it here, or give its uid= or gid=", name)
 		default:
@@ -54,11 +85,21 @@ func copyAccounts(ctx context.Context, s *session, given map[string]any, adds bo
 		s.warn("account 'root' keeps the SSH key %s, which this machine does not have: `luna account set root ssh_keys-=@FILE` removes a key", key.Name())
 	}
 	c.warnOfRootWithoutKey()
-	_, hasGroup := given["group"]
+	_, hasGroup := r.given["group"]
 	if hasGroup {
 		c.withGroup = nil
 	}
-	return c.send(ctx)
+	err = c.send(ctx)
+	if _, isRefusal := errors.AsType[*inventory.Error](err); isRefusal && r.all {
+		s.warn("no account is copied: --except NAME leaves out a user or a group")
+	}
+	return err
+}
+
+// withoutRoot returns the names as a hostlist. An update that names root would remove the keys of the other heads.
+func withoutRoot(names []string) string {
+	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "root" })
+	return inventory.CompressHostlist(others)
 }
 
 // accountCopy converts users and groups of this machine to the fields of accounts.

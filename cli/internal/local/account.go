@@ -29,7 +29,11 @@ func getent(ctx context.Context, database string, fields int, keys []string) (en
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
+	return query(ctx, database, fields, slices.Compact(slices.Sorted(slices.Values(keys))))
+}
+
+// query is like getent, but returns all entries if there are no keys.
+func query(ctx context.Context, database string, fields int, keys []string) (entries [][]string, err error) {
 	out, err := exec.CommandContext(ctx, "getent", append([]string{database, "--"}, keys...)...).Output()
 	const notFound = 2
 	if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exit.ExitCode() != notFound) {
@@ -48,13 +52,23 @@ func Users(ctx context.Context, names []string) (map[string]User, error) {
 	entries, err := getent(ctx, "passwd", 7, names)
 	users := map[string]User{}
 	for _, e := range entries {
-		uid, errUID := strconv.Atoi(e[2])
-		gid, errGID := strconv.Atoi(e[3])
-		if errUID == nil && errGID == nil {
-			users[e[0]] = User{e[0], e[4], e[5], e[6], uid, gid}
+		if u, ok := userOf(e); ok {
+			users[u.Name] = u
 		}
 	}
 	return users, err
+}
+
+func userOf(entry []string) (u User, ok bool) {
+	uid, errUID := strconv.Atoi(entry[2])
+	gid, errGID := strconv.Atoi(entry[3])
+	return User{entry[0], entry[4], entry[5], entry[6], uid, gid}, errUID == nil && errGID == nil
+}
+
+func groupOf(entry []string) (g Group, ok bool) {
+	gid, err := strconv.Atoi(entry[2])
+	members := strings.FieldsFunc(entry[3], func(r rune) bool { return r == ',' })
+	return Group{entry[0], gid, members}, err == nil
 }
 
 // Groups returns the groups with the given names, by name.
@@ -75,8 +89,7 @@ func groupsBy[K comparable](ctx context.Context, keys []string, key func(Group) 
 	entries, err := getent(ctx, "group", 4, keys)
 	groups := map[K]Group{}
 	for _, e := range entries {
-		if gid, err := strconv.Atoi(e[2]); err == nil {
-			g := Group{e[0], gid, strings.FieldsFunc(e[3], func(r rune) bool { return r == ',' })}
+		if g, ok := groupOf(e); ok {
 			groups[key(g)] = g
 		}
 	}
