@@ -3,6 +3,7 @@ package dns
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -25,8 +26,7 @@ func KnownHosts(inv *inventory.Inventory, nodes []*inventory.Node) (text string,
 	}
 	var b strings.Builder
 	for _, n := range nodes {
-		identity, ok := inv.Identity(n)
-		if !ok {
+		if !inv.HasIdentity(n) {
 			without = append(without, n.Name)
 			continue
 		}
@@ -39,9 +39,34 @@ func KnownHosts(inv *inventory.Inventory, nodes []*inventory.Node) (text string,
 				hosts = append(hosts, name)
 			}
 		}
-		for _, key := range identity.HostKeys {
-			b.WriteString(strings.Join(hosts, ",") + " " + key.Public + "\n")
+		for _, key := range publicKeys(inv, n) {
+			b.WriteString(strings.Join(hosts, ",") + " " + key + "\n")
 		}
 	}
 	return b.String(), without
+}
+
+// derivedKeys keeps the results of publicKeys. Templates list the keys again after each change of the inventory, and deriving
+// them takes seconds for 10,000 nodes.
+var derivedKeys sync.Map // keyOrigin to []string
+
+// keyOrigin has everything on which the host keys of a node depend.
+type keyOrigin struct {
+	secret string
+	node   inventory.ID
+}
+
+// publicKeys returns the public host keys of a node that has an identity.
+func publicKeys(inv *inventory.Inventory, n *inventory.Node) (keys []string) {
+	cluster, _ := inv.Cluster()
+	origin := keyOrigin{string(cluster.Secrets.NodeKey()), n.ID}
+	if known, ok := derivedKeys.Load(origin); ok {
+		return known.([]string)
+	}
+	identity, _ := inv.Identity(n)
+	for _, key := range identity.HostKeys {
+		keys = append(keys, key.Public)
+	}
+	derivedKeys.Store(origin, keys)
+	return keys
 }

@@ -78,6 +78,7 @@ type site struct {
 	heads      func() []*Machine
 	devices    func() []*Machine
 	networks   func() map[string]Network
+	hostKeys   func() map[string]string
 	selections sync.Map // text to []*Node
 	hidesNodes bool     // all lists of nodes are empty
 }
@@ -96,6 +97,7 @@ func newSite(inv *inventory.Inventory) *site {
 	s.heads = sync.OnceValue(s.listHeads)
 	s.devices = sync.OnceValue(s.listDevices)
 	s.networks = sync.OnceValue(s.listNetworks)
+	s.hostKeys = sync.OnceValue(s.listHostKeys)
 	return s
 }
 

@@ -19,7 +19,7 @@ var errTooLarge = fmt.Errorf("the result has more than %d MiB", maxOutput>>20)
 // allocation, because a loop can double a text in each round.
 func (s *site) functions() template.FuncMap {
 	return template.FuncMap{
-		"nodes": s.selected, "hostlist": hostlist, "join": join, "has": has, "replace": replace, "split": split,
+		"nodes": s.selected, "hostlist": hostlist, "knownhosts": s.knownHosts, "join": join, "has": has, "replace": replace, "split": split,
 		"lower": strings.ToLower, "upper": strings.ToUpper,
 		"add": arithmetic(func(a, b int) int { return a + b }), "mul": arithmetic(func(a, b int) int { return a * b }),
 		"printf": printf, "print": limited(fmt.Sprint), "println": limited(fmt.Sprintln),

@@ -45,8 +45,9 @@ func apply(tb testing.TB, m *fsm.Machine, sections string) {
 func cluster(tb testing.TB) *fsm.Machine {
 	tb.Helper()
 	m, address := fsm.New(), netip.MustParseAddr("10.0.255.253")
+	secrets := inventory.Secrets{CACert: "c", CAKey: "k", GossipKey: make([]byte, 32), BootKey: make([]byte, 32)}
 	store(tb, m, inventory.InitCluster{
-		Cluster: inventory.Cluster{ClusterSettings: kit.Settings(address.String())},
+		Cluster: inventory.Cluster{ClusterSettings: kit.Settings(address.String()), Secrets: secrets},
 		Head:    inventory.Head{Name: "h1", Address: address, Addresses: []netip.Prefix{netip.PrefixFrom(address, 16)}},
 	})
 	apply(tb, m, `"cluster":{"vars":{"v":"1","site":"lab"}},"osimages":{"o":{"path":"/o"}},

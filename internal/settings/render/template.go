@@ -226,7 +226,7 @@ func examine(top parse.Node) (large, shares bool) {
 			large = true
 			shares = shares || n.Pipe != nil && len(n.Pipe.Decl) > 0
 		case *parse.IdentifierNode:
-			large = large || n.Ident == "hostlist" || n.Ident == "join"
+			large = large || slices.Contains([]string{"hostlist", "join", "knownhosts"}, n.Ident)
 		case *parse.PipeNode:
 			shares = shares || n.IsAssign || slices.ContainsFunc(n.Cmds, func(c *parse.CommandNode) bool { return slices.ContainsFunc(c.Args, declares) })
 		}
