@@ -98,6 +98,8 @@ install-head:
 	install -D -m 644 -t $(LIB)/firewalld/services packaging/firewalld/*.xml
 	install -D -m 644 -t $(SHARE)/selinux/packages/luna packaging/selinux/luna.*
 	install -D -m 644 -t $(SHARE)/luna/prometheus packaging/prometheus/*
+	cd examples && find cluster -type f -exec install -D -m 644 {} $(abspath $(SHARE))/luna/examples/{} \;
+	chmod 755 $(SHARE)/luna/examples/cluster/configure-head
 	ansible/install.sh $(SHARE)
 	install -D -m 644 LICENSE $(SHARE)/doc/luna/copyright
 	@# An existing configuration file is kept.

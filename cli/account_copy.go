@@ -81,9 +81,7 @@ func copyAccounts(ctx context.Context, s *session, r copyRequest) error {
 		}
 	}
 	c.warnAboutMachine(unknown)
-	for _, key := range c.keepRootKeys(s.name != "") {
-		s.warn("account 'root' keeps the SSH key %s, which this machine does not have: `luna account set root ssh_keys-=@FILE` removes a key", key.Name())
-	}
+	c.warnOfForeignKeys(ctx, c.keepRootKeys(s.name != ""))
 	c.warnOfRootWithoutKey()
 	_, hasGroup := r.given["group"]
 	if hasGroup {
@@ -152,6 +150,20 @@ func (c *accountCopy) warnAboutMachine(unknown []string) {
 	}
 	if c.sshd.Rules != nil && len(c.users) > 0 {
 		s.warn("sshd of this machine has %s, which accounts do not carry: give the nodes such rules with `luna file add`", strings.Join(c.sshd.Rules, ", "))
+	}
+}
+
+// warnOfForeignKeys names the keys that root keeps, except those to which ssh-keygen has given the name of a head.
+func (c *accountCopy) warnOfForeignKeys(ctx context.Context, kept []authkeys.Line) {
+	if len(kept) == 0 {
+		return
+	}
+	heads, _ := c.session.Heads(ctx) // without them, each key gets its warning
+	for _, key := range kept {
+		origin, _, _ := strings.Cut(key.Comment, ".")
+		if !slices.ContainsFunc(heads, func(h api.Head) bool { return origin == "root@"+h.Name }) {
+			c.session.warn("account 'root' keeps the SSH key %s, which this machine does not have: `luna account set root ssh_keys-=@FILE` removes a key", key.Name())
+		}
 	}
 }
 

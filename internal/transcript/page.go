@@ -1,7 +1,7 @@
 // Package transcript reads the examples of the manual, and compares their output with that of the real commands.
 //
-// An example is a command in a fenced block of the language console. It begins with a prompt such as "h1# ", and the following
-// lines are its output. With LUNA_UPDATE_MANUAL=1, a test writes the real output into the page instead of failing.
+// An example is a command in a fenced block of the language console. It begins with a prompt such as "h1# ", or "login01$ " for a user,
+// and the following lines are its output. With LUNA_UPDATE_MANUAL=1, a test writes the real output into the page instead of failing.
 package transcript
 
 import (
@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	prompt       = regexp.MustCompile(`^([a-z][a-z0-9]*)# (.*)`)
+	prompt       = regexp.MustCompile(`^([a-z][a-z0-9]*)[#$] (.*)`)
 	hereDocument = regexp.MustCompile(`<<'?(\w+)`)
 )
 

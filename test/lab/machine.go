@@ -70,6 +70,8 @@ type MachineConfig struct {
 	HTTPOverIPv6 bool
 	// SecondCard adds a second network card in the same network. Debian names the card enp0s16.
 	SecondCard bool
+	// SecondNetwork connects the second card to another network.
+	SecondNetwork string
 	// SecondMAC gives the second card an address and a boot ROM. The firmware tries this card before the first one.
 	SecondMAC net.HardwareAddr
 	// Unplugged is the number of a card without a cable: 1 or 2. It needs Monitor.
@@ -161,19 +163,20 @@ func (l *Lab) tap(ctx context.Context, config MachineConfig) (*link, error) {
 	if k := l.taps[config.Name]; k != nil {
 		return k, nil
 	}
-	bridge, err := l.network(ctx, config.Network)
-	if err != nil {
-		return nil, err
-	}
 	k := &link{lab: l, port: config.Name + ".0", mac: config.MAC}
 	if k.mac == nil {
 		k.mac = generateMAC(config.Name)
 	}
-	ports := []string{k.port}
+	networks := []string{config.Network}
 	if config.SecondCard {
-		ports = append(ports, config.Name+".1")
+		networks = append(networks, cmp.Or(config.SecondNetwork, config.Network))
 	}
-	for _, port := range ports {
+	for i, network := range networks {
+		bridge, err := l.network(ctx, network)
+		if err != nil {
+			return nil, err
+		}
+		port := fmt.Sprint(config.Name, ".", i)
 		if err := ip(ctx, l.bridges(), "tuntap add dev "+port+" mode tap", "link set "+port+" master "+bridge+" up"); err != nil {
 			return nil, err
 		}

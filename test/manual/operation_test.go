@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -45,17 +46,25 @@ func TestAccounts(t *testing.T) {
 	c.sh("luna account update --dry-run; luna account update; luna account delete carol")
 }
 
-// TestSlurm runs the examples that need no Slurm. test/slurm follows the whole page.
-func TestSlurm(t *testing.T) {
+// TestClusterExample loads the example site. test/slurm follows the whole of "cluster.md".
+func TestClusterExample(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	c.sh(labtest.CodeBlocks(t, "../../docs/slurm.md", "Configuration files", 2)[0])
-	c.sh(`luna node delete node[002-004]
-luna group set compute vars.cpus=1
-luna file add / site`)
-	c.addUserWithKey("bob")
-	c.boot(1)
-	c.followSections("slurm.md", []string{"A new user", "New nodes"})
+	example, err := filepath.Abs("../../examples/cluster")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.sh(`luna node delete 'node*'
+cp -r ` + example + ` site
+luna apply -f site/cluster.yaml --yes
+luna file set / site/files
+luna group clone compute trial --files
+luna node set node002 group=trial
+luna file show /etc/slurm/slurm.conf --node login01 >slurm.conf
+grep -Fx 'SlurmctldHost=h1(10.30.255.254)' slurm.conf
+test "$(grep -o '^NodeName=[^ ]*' slurm.conf | xargs)" = 'NodeName=node001 NodeName=node002'
+luna file show /etc/ssh/ssh_known_hosts --node node001 | sort | diff - <(luna node list --known-hosts | sort)
+luna file show /etc/ssh/shosts.equiv --node node001 | grep -Fx 10.30.200.1`)
 }
 
 // addDeliveredBMC starts a Redfish service for a row of the delivery sheet in power.md.

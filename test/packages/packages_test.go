@@ -108,6 +108,7 @@ func files(t *testing.T, h head) {
 		"/etc/luna": "755 root:root", "/etc/luna/agent.yaml": "644 root:root", "/var/lib/luna": "700 root:root",
 		"/run/luna": "755 root:root", "/usr/lib/systemd/system/luna.service": "644 root:root",
 		"/usr/share/luna/prometheus/rules.yml": "644 root:root", "/usr/share/luna/prometheus/dashboard.json": "644 root:root",
+		"/usr/share/luna/examples/cluster/configure-head": "755 root:root", "/usr/share/luna/examples/cluster/files/etc/fstab.tmpl": "644 root:root",
 	} {
 		if got := h.run("stat", "-c", "%a %U:%G", path); got != want {
 			t.Errorf("%s is %s, want %s", path, got, want)

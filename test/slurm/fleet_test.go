@@ -28,11 +28,14 @@ cp -a /etc/{passwd,group,shadow,gshadow} etc
 echo sshd:x:900:65534::/run/sshd:/usr/sbin/nologin >>etc/passwd
 ssh-keygen -q -N '' -t ed25519 -f etc/ssh/ssh_host_ed25519_key
 printf '#!/bin/sh\n[ "$1" = is-active ] && pidof "$2"\n' >usr/bin/systemctl; chmod +x usr/bin/systemctl
-luna network add cluster network=10.30.0.0/16 dhcp_range=10.30.128.1-10.30.140.255
 luna osimage add compute -p $PWD
 luna osimage build compute
-luna bmcsetup add base -u admin -p sesame
-luna group add compute osimage=compute BOOTIF=cluster BMC=cluster bmcsetup=base vars.cpus=1
+`
+
+// addBMCs gives the nodes of the example their BMCs.
+const addBMCs = `luna bmcsetup add base -u admin -p sesame
+luna group set compute BMC=cluster bmcsetup=base
+luna node delete node001
 `
 
 // runSystem starts the installed system $1 of the node $3, on top of the tree $2. A version with /etc/broken has no sshd.
@@ -64,27 +67,19 @@ type machine struct {
 	boots  atomic.Int64
 }
 
-func (f *fleet) must(err error) {
-	f.t.Helper()
-	if err != nil {
-		f.t.Fatal(err)
-	}
-}
-
-// newFleet returns a cluster with the configuration of docs/slurm.md, and idle nodes.
+// newFleet returns a cluster with the configuration of docs/cluster.md, and idle nodes.
 func newFleet(ctx context.Context, t *testing.T, nodes int) *fleet {
 	t.Helper()
 	l := labtest.New(t, "fleet")
-	onHead := labtest.CodeBlocks(t, page, "The head", 4)
 	f := &fleet{
-		head:     newHead(ctx, t, l, packagesIn(onHead[0])),
+		head:     newHead(ctx, t, l),
 		programs: tree(t, "slurm-programs", []string{"slurmd", "munge", "openssh-server"}),
 		slots:    make(chan struct{}, 8),
 	}
 	bin, err := site.Bin()
 	f.must(err)
 	f.site = &site.Site{Lab: l, Bin: bin}
-	f.run(ctx, onHead[3]+"luna cluster init --frontend_address 10.30.255.254")
+	f.run(ctx, initCluster)
 	for i, name := range []string{"h2", "h3"} {
 		h, err := f.site.Add(ctx, name, netip.AddrFrom4([4]byte{10, 30, 255, byte(253 - i)}))
 		f.must(err)
@@ -93,11 +88,12 @@ func newFleet(ctx context.Context, t *testing.T, nodes int) *fleet {
 		f.must(err)
 	}
 	f.run(ctx, makeCluster)
+	f.configure(ctx, withoutMPI)
+	f.run(ctx, addBMCs)
 	for i := range nodes {
 		f.addMachine(ctx, byte(i+1))
 	}
-	f.follow(ctx, labtest.CodeBlocks(t, page, "Users and the munge key", 1)...)
-	f.follow(ctx, labtest.CodeBlocks(t, page, "Configuration files", 2)...)
+	f.run(ctx, "site/configure-head")
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	for _, m := range f.machines {

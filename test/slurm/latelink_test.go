@@ -17,7 +17,7 @@ import (
 // linkDelay is the time from the start of the network manager to the link.
 const linkDelay = 20 * time.Second
 
-// TestLateLink boots a Debian 13 with each of its network managers, and with the files of the page. The node must have /home before
+// TestLateLink boots a Debian 13 with each of its network managers, and with the files of the example. The node must have /home before
 // slurmd starts. No job runs, because the Slurm of the head is older.
 func TestLateLink(t *testing.T) {
 	soak.Only(t, "two distributions and an emulated machine need minutes")
@@ -44,21 +44,16 @@ func TestLateLink(t *testing.T) {
 
 // checkLateLink imports a tree without its /etc/hosts, and boots a node.
 func checkLateLink(t *testing.T, image string) {
-	section := func(heading string, n int) []string { return labtest.CodeBlocks(t, page, heading, n) }
-	onHead := section("The head", 4)
 	l, ctx := labtest.New(t, "late"), labtest.Context(t, time.Hour)
-	h := newHead(ctx, t, l, packagesIn(onHead[0]))
-	h.start(ctx, "ganesha", lab.Listens("tcp", 2049), "ganesha.nfsd", "-F", "-L", "STDERR")
+	h := newHead(ctx, t, l)
 	archive := l.Dir() + "/compute.tar"
 	if out, err := h.Host.Command(ctx, "tar", "-C", image, "--exclude=./etc/hosts", "-cf", archive, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	h.follow(ctx, onHead[3], strings.Replace(section("The cluster", 1)[0], "docker://registry.example.com/hpc/compute:1", archive, 1))
-	h.follow(ctx, section("Users and the munge key", 1)...)
-	files := section("Configuration files", 2)
-	h.follow(ctx, files[0], `rm site/etc/hosts.tmpl
-printf '[Service]\nExecStartPre=sh -c "stat -f -c %%%%T /home >>/run/home-type"\n' >site/etc/systemd/system/slurmd.service.d/test.conf
-`, files[1])
+	h.run(ctx, initCluster+"luna osimage import compute "+archive)
+	h.configure(ctx, `printf '[Service]\nExecStartPre=sh -c "stat -f -c %%%%T /home >>/run/home-type"\n' >site/files/etc/systemd/system/slurmd.service.d/test.conf
+`+withoutMPI)
+	h.run(ctx, "luna file delete /etc/hosts")
 
 	bootWithLateLink(ctx, t, l)
 	const ssh = "ssh -o BatchMode=yes -o StrictHostKeyChecking=no 10.30.0.1 "

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -79,25 +80,21 @@ func (s *server) runJob(ctx context.Context) {
 func TestPowerSaving(t *testing.T) {
 	soak.Only(t, "an emulated machine boots three times")
 	labtest.RequireRoot(t)
-	section := func(heading string, n int) []string { return labtest.CodeBlocks(t, page, heading, n) }
-	onHead := section("The head", 4)
-	image := tree(t, "slurm-power", append(packagesIn(section("The image", 1)[0]), "linux-image-cloud-amd64", "udev", "openssh-server"))
+	image := tree(t, "slurm-power", slices.Concat(nodePackages, []string{"linux-image-cloud-amd64"}))
 	l, ctx := labtest.New(t, "save"), labtest.Context(t, time.Hour)
-	h := newHead(ctx, t, l, packagesIn(onHead[0]))
-	h.start(ctx, "ganesha", lab.Listens("tcp", 2049), "ganesha.nfsd", "-F", "-L", "STDERR")
+	h := newHead(ctx, t, l)
 	archive := l.Dir() + "/compute.tar"
 	for _, argv := range [][]string{{"tar", "-C", image, "-cf", archive, "."}, {"ip", "route", "add", "local", "10.31.0.9/32", "dev", "lo"}} {
 		if out, err := h.Host.Command(ctx, argv...).CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
 	}
-	h.follow(ctx, onHead[1], onHead[3], strings.Replace(section("The cluster", 1)[0], "docker://registry.example.com/hpc/compute:1", archive, 1))
-	h.follow(ctx, section("Users and the munge key", 1)...)
-	h.follow(ctx, section("Configuration files", 2)...)
+	h.run(ctx, initCluster+"luna osimage import compute "+archive)
+	h.configure(ctx, withoutMPI)
 	s := &server{head: h, lab: l, bmc: bmcsim.StartOn(t, h.Host, netip.MustParseAddrPort("10.31.0.9:623"), "ladmin", "Secret-1")}
 	h.run(ctx, `luna network add bmc network=10.31.0.0/16; luna bmcsetup add base password=Secret-1
 luna group set compute bmcsetup=base BMC=bmc; luna node set node001 setupbmc=no BMC=10.31.0.9`)
-	setup := section("Switch idle nodes off", 2)
+	setup := labtest.CodeBlocks(t, page, "Switch idle nodes off", 2)
 	h.follow(ctx, setup[0])
 	h.run(ctx, "runuser -u slurm -- env -i /usr/lib/luna/slurm-resume ghost,node001 || test $? = 1")
 	s.await(ctx, powerJournal+" | grep 'ghost: Luna has no such node'")

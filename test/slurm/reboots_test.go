@@ -40,7 +40,7 @@ func TestReboots(t *testing.T) {
 		return
 	}
 	f.run(ctx, "! runuser -u alice -- /usr/lib/luna/slurm-reboot node001")
-	f.run(ctx, "sed -i s,/usr/lib/luna/slurm-reboot,/usr/local/sbin/luna-reboot, site/etc/slurm/slurm.conf.tmpl /etc/slurm/slurm.conf")
+	f.run(ctx, "sed -i s,/usr/lib/luna/slurm-reboot,/usr/local/sbin/luna-reboot, site/files/etc/slurm/slurm.conf.tmpl /etc/slurm/slurm.conf")
 	f.follow(ctx, labtest.CodeBlocks(t, reference, "Replace the script luna-reboot", 1)...)
 	f.run(ctx, "scontrol update NodeName=node002 State=DRAIN Reason='bad DIMM'")
 	f.await(ctx, notIdle, drained)

@@ -30,7 +30,7 @@ func TestRejection(t *testing.T) {
 	soak.Only(t, "the trees with Slurm need minutes")
 	ctx := labtest.Context(t, 30*time.Minute)
 	f := newFleet(ctx, t, 4)
-	f.run(ctx, "sed -i 's/CPUs=/RealMemory=512 CPUs=/' site/etc/slurm/slurm.conf.tmpl")
+	f.run(ctx, "sed -i 's/NodeAddr=/RealMemory=512 NodeAddr=/' site/files/etc/slurm/slurm.conf.tmpl")
 	f.follow(ctx, labtest.CodeBlocks(t, page, "Set up reboots through Slurm", 2)...)
 	f.run(ctx, "test -p /run/luna-slurm-reboot; rm /run/luna-slurm-reboot") // enforcing SELinux forbids the link
 

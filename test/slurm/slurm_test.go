@@ -4,18 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/netip"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/clustervision/luna/internal/soak"
-	"github.com/clustervision/luna/internal/transcript"
-	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
@@ -48,128 +42,29 @@ mmdebstrap --variant=apt --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr --dpk
 	return root
 }
 
-// packagesIn returns the packages at the end of a command that installs them.
-func packagesIn(command string) []string {
-	_, list, _ := strings.Cut(regexp.MustCompile(` --?[a-z-]+`).ReplaceAllString(command, ""), " install ")
-	return strings.Fields(list)
-}
+// nodePackages are the packages of the example's Containerfile that a node needs for jobs without MPI.
+var nodePackages = []string{"slurmd", "slurm-client", "munge", "chrony", "nfs-common", "kexec-tools", "udev", "openssh-server"}
 
-// head is the machine on which the commands of the page run.
-type head struct {
-	*lab.Container
-	t        *testing.T
-	commands int // the number of luna commands so far
-}
-
-func (h *head) try(ctx context.Context, script string) (string, error) {
-	return h.Run(ctx, "bash", "-ec", "cd /root\n"+script)
-}
-
-func (h *head) run(ctx context.Context, script string) string {
-	h.t.Helper()
-	out, err := h.try(ctx, script)
-	if err != nil {
-		h.t.Fatalf("%v\n%s", err, out)
-	}
-	return out
-}
-
-// follow runs code blocks of the page.
-func (h *head) follow(ctx context.Context, blocks ...string) string {
-	h.t.Helper()
-	script := strings.Join(blocks, "")
-	h.commands += len(regexp.MustCompile(`(?m)^luna `).FindAllString(script, -1))
-	return h.run(ctx, script)
-}
-
-// start runs a server in the container, without the limits of the container's own processes.
-func (h *head) start(ctx context.Context, name string, ready lab.Ready, argv ...string) {
-	h.t.Helper()
-	if _, err := h.ServeCommand(ctx, name, ready, h.Command(ctx, argv...)); err != nil {
-		h.t.Fatal(err)
-	}
-}
-
-// newHead boots a head with the packages of the page and a running agent. A container must not set the clock, and has no NFS
-// server in its kernel. So chronyd gets the option -x, and Ganesha shares /home.
-func newHead(ctx context.Context, t *testing.T, l *lab.Lab, packages []string) *head {
-	t.Helper()
-	bin := sitetest.Bin(t)
-	packages = strings.Fields(strings.Replace(strings.Join(packages, " "), "nfs-kernel-server", "nfs-ganesha nfs-ganesha-vfs", 1))
-	root := labtest.CopyTree(t, tree(t, "slurm-head", append(packages, "ipxe", "openssh-client")))
-	for name, text := range map[string]string{
-		"etc/default/chrony":                           "DAEMON_OPTS=-x\n",
-		"etc/systemd/system/chrony.service.d/lab.conf": "[Unit]\nConditionCapability=\n",
-		"etc/systemd/system/nfs-ganesha.service":       "", // masked
-		"etc/systemd/system/run-rpc_pipefs.mount":      "",
-		"etc/ganesha/ganesha.conf": `NFS_CORE_PARAM { Protocols = 4; Enable_NLM = false; Enable_RQUOTA = false; } NFSV4 { Graceless = true; Only_Numeric_Owners = true; }
-EXPORT { Export_Id = 1; Path = /var/lib/luna/home; Pseudo = /home; Access_Type = RW; Squash = root_squash; Protocols = 4; FSAL { Name = VFS; } }`,
-	} {
-		file := filepath.Join(root, name)
-		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	install := exec.CommandContext(ctx, "make", "-s", "-C", "../..", "install-client", "DESTDIR="+filepath.Join(l.Dir(), "client"))
-	if out, err := install.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	host, err := l.Host(ctx, "h1", netip.MustParsePrefix("10.30.255.254/16"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := host.Boot(ctx, root, bin, l.Dir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	h := &head{Container: c, t: t}
-	h.run(ctx, "cp -r "+l.Dir()+"/client/usr /")
-	h.run(ctx, "cp "+bin+"/luna-install /usr/bin; mkdir -p /var/lib/luna/home /run/ganesha; mount --bind /var/lib/luna/home /home")
-	hasSocket := func(*lab.Process) error { return h.Command(ctx, "test", "-S", "/run/luna/luna.sock").Run() }
-	h.start(ctx, "agent", hasSocket, "luna", "agent", "--data-dir", "/var/lib/luna/data")
-	return h
-}
-
-// TestPage follows the page. The trees come from mmdebstrap, because the lab has no base images. The image has two kernels.
+// TestPage runs jobs on an emulated node, and lets Slurm reboot it. The image comes from a registry, and has two kernels.
 func TestPage(t *testing.T) {
 	soak.Only(t, "two distributions and an emulated machine need minutes")
 	labtest.RequireRoot(t)
-	section := func(heading string, n int) []string { return labtest.CodeBlocks(t, page, heading, n) }
-	onHead := section("The head", 4)
-	image := tree(t, "slurm-node", append(packagesIn(section("The image", 1)[0]), "linux-image-amd64", "linux-image-cloud-amd64", "udev", "libpam-systemd", "ifupdown", "openssh-server"))
+	image := tree(t, "slurm-node", slices.Concat(nodePackages, []string{"linux-image-amd64", "linux-image-cloud-amd64", "libpam-systemd", "ifupdown"}))
 	l, ctx := labtest.New(t, "slurm"), labtest.Context(t, 90*time.Minute)
-	h := newHead(ctx, t, l, packagesIn(onHead[0]))
-	h.start(ctx, "ganesha", lab.Listens("tcp", 2049), "ganesha.nfsd", "-F", "-L", "STDERR")
+	h := newHead(ctx, t, l)
 	registry, err := h.StartRegistry(ctx, "127.0.0.1:5000")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := registry.Push(ctx, "hpc/compute:1", image); err != nil {
-		t.Fatal(err)
-	}
-	h.follow(ctx, onHead[1], onHead[3], strings.Replace(section("The cluster", 1)[0], "registry.example.com", registry.Address, 1))
-	h.follow(ctx, section("Users and the munge key", 1)...)
-	h.follow(ctx, section("Configuration files", 2)...)
+	h.must(err)
+	source, err := registry.Push(ctx, "hpc/compute:1", image)
+	h.must(err)
+	h.run(ctx, initCluster+"luna osimage import compute "+source)
+	h.configure(ctx, withoutMPI)
 
 	mac, _ := net.ParseMAC("52:54:00:00:00:01")
 	node, err := l.Machine(ctx, lab.MachineConfig{Name: "node001", MAC: mac, MemoryMiB: 2560, Life: 90 * time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
+	h.must(err)
 	t.Cleanup(node.Kill)
-	out := h.follow(ctx, section("The first job", 1)...)
-	if out != "node001.cluster" || h.commands > 12 {
-		t.Fatalf("the job prints %q after %d luna commands, want node001.cluster after at most 12", out, h.commands)
-	}
-	transcript.Read(t, page).Find(t, "The first job", "cd /home/alice").Check(t, out)
-	t.Logf("the job has run after %d luna commands", h.commands)
 	job := func(script string) string {
-		if err := h.Write(ctx, "/home/alice/job", script, 0o644); err != nil {
-			t.Fatal(err)
-		}
+		h.must(h.Write(ctx, "/home/alice/job", script, 0o644))
 		return h.run(ctx, "cd /home/alice; runuser -u alice -- srun bash job")
 	}
 	if out := job("id -un; echo shared >result; chronyc waitsync 120 >/dev/null; chronyc -n tracking"); !strings.HasPrefix(out, "alice\n") || !strings.Contains(out, "(10.30.255.254)") {
@@ -179,15 +74,6 @@ func TestPage(t *testing.T) {
 		t.Errorf("the head reads %q from the shared home", out)
 	}
 	checkKeyIsSecret(ctx, t, h, job)
-
-	h.run(ctx, strings.ReplaceAll(onHead[3][:strings.LastIndex(onHead[3], "ssh-keygen")], "alice", "bob"))
-	h.follow(ctx, section("A new user", 1)...)
-	if out := h.run(ctx, "runuser -u bob -- ssh -o BatchMode=yes -o StrictHostKeyChecking=no 10.30.0.1 'id -un'"); out != "bob" {
-		t.Errorf("the new user logs in as %q", out)
-	}
-	if out := h.run(ctx, "luna node sync node001 --dry-run"); !strings.HasPrefix(out, "node001: unchanged") {
-		t.Errorf("a second sync would change the node:\n%s", out)
-	}
 	if out := h.run(ctx, "luna node show node001 -o json"); strings.Contains(out, `"problems"`) {
 		t.Errorf("the boot had problems:\n%s", out)
 	}
