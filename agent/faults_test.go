@@ -60,6 +60,7 @@ var faultExamples = []faultExample{
 	{rule: "zones", commands: "network set far include=www~CNAME~web", problem: true},
 	{rule: "addresses of BMCs", commands: "network add six network=fd00::/64; bmcsetup add base; group set g bmcsetup=base BMC=six"},
 	{rule: "name servers", commands: "network set cluster nameservers=10.1.9.1,10.1.9.2; network set far nameservers=10.2.9.1,10.2.9.2"},
+	{rule: "foreign name servers", commands: "network set cluster nameservers=10.1.9.1,10.1.9.2"},
 	{rule: "former zones", commands: "network set cluster include=www~CNAME~n1.far.; network rename far --newname away"},
 	{rule: "old addresses", commands: "cluster set dns_forwarders=10.2.0.53; network set far network=10.3.0.0/16"},
 	{rule: "old addresses", commands: "node set n1 kernopts=log=10.2.0.53:514; network set far network=10.3.0.0/16"},

@@ -19,3 +19,18 @@ func TestMergedNameServers(t *testing.T) {
 		}
 	}
 }
+
+func TestForeignNameServers(t *testing.T) {
+	const foreign = `"networks":{"cluster":{"nameservers":["10.0.9.1"]}}`
+	for change, warns := range map[string]bool{
+		foreign: true,
+		foreign + `,"cluster":{"dns_secondaries":["10.0.9.1"]}`: false,
+		foreign + `,"cluster":{"dns":false}`:                    false,
+		`"networks":{"data":{"nameservers":["10.0.9.1"]}}`:      false,
+	} {
+		got := review(t, site(t), document(t, "", change))
+		if strings.Contains(got, "dns_forwarders+=10.0.9.1 && luna network set cluster nameservers=") != warns {
+			t.Errorf("%s: got %q", change, got)
+		}
+	}
+}

@@ -27,6 +27,7 @@ var rules = []rule{
 	{"interfaces", eachGroup(ofInterfaces)},
 	{"addresses of BMCs", eachGroup(ofBMCAddresses)},
 	{"name servers", eachGroup(ofNameServers)},
+	{"foreign name servers", ofForeignNameServers},
 	{"pins and kernel options", ofBoots},
 	{"withdrawn versions", eachOSImage(ofWithdrawn)},
 	{"not promoted", eachGroup(ofPromotion)},
