@@ -29,6 +29,8 @@ are ignored. One row contains the titles of the columns, in any order:
   name                            name of the node; a missing node is added
   group, mac, switch, port, ...   fields of luna node set
   tags                            all tags, separated by blanks or commas
+  rack                            R3 gives the tag rackR3 for the relay
+  vars.NAME                       a variable for templates
   ip, or BOOTIF                   address of the boot interface
   bmc, bmcip                      address of the BMC
   bmc_user, bmc_password          factory login, for luna node bmc --setup
@@ -39,9 +41,11 @@ LAN2 MAC, the first is the mac. Other columns are skipped, and a message names t
 A cell can contain an IPv4 and an IPv6 address, separated by a blank. If a cell is
 empty, an existing node keeps its value, and a new node gets the next free address.
 
-FILE can also be the nodes.conf of Warewulf 4, or the output of lsdef -z of xCAT. The
-command then also adds networks, groups, bmcsetups and empty osimages. It shows the
-changes and the fields that it cannot carry over, and asks for confirmation on a terminal.`,
+FILE can also be the nodes.conf of Warewulf 4, the output of wwctl node export, or the
+output of lsdef -z of xCAT. The command then also adds networks, groups, bmcsetups, empty
+osimages, DNS forwarders, and files for mounts and the time zone. It also reads a
+warewulf.conf in the directory of FILE. It shows the changes and what it cannot carry
+over, and asks for confirmation on a terminal.`,
 		Example: `  luna import nodes.csv -g compute
   luna import delivery.xlsx -g compute --column 'LAN2 MAC=mac' --dry-run
   luna import /etc/warewulf/nodes.conf --dry-run`,
@@ -57,6 +61,7 @@ changes and the fields that it cannot carry over, and asks for confirmation on a
 			if err := addInterfaces(ctx, s, &options); err != nil {
 				return err
 			}
+			options.Tags = func() (map[string][]string, error) { return tagsOfNodes(ctx, s) }
 			d, notes, err := input.ReadTable(name, content, options)
 			if err != nil {
 				return err
@@ -103,4 +108,13 @@ func addInterfaces(ctx context.Context, s *session, o *input.TableOptions) error
 		}
 	}
 	return err
+}
+
+func tagsOfNodes(ctx context.Context, s *session) (map[string][]string, error) {
+	all, err := s.Export(ctx, false)
+	tags := map[string][]string{}
+	for name, p := range all.Nodes {
+		tags[name] = p.Value.Tags
+	}
+	return tags, err
 }

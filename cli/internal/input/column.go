@@ -61,17 +61,19 @@ var usualTitles = []struct {
 	{lazyregexp.New(`^` + cardWords + `(ip|ipv4)(address)?$`), inventory.BootIF, likely},
 	{lazyregexp.New(`^` + loginOf + `(` + userWords + `)$`), userKey, certain},
 	{lazyregexp.New(`^` + loginOf + `(` + passwordWords + `)$`), passwordKey, certain},
+	{lazyregexp.New(`^rack(name|id|no|number)?$`), rackColumn, certain},
 	{lazyregexp.New(`^switchname$`), "switch", certain},
 	{lazyregexp.New(`^switchport$`), "port", certain},
 	{lazyregexp.New(`^nodegroup$|^groupname$`), "group", certain},
 }
 
 var (
-	punctuation = lazyregexp.New(`[^\pL\pN]+`)
-	addressWord = lazyregexp.New(`add?r(ess(es|e|en)?)?`)
-	digits      = lazyregexp.New(`[0-9]+`)
-	macWord     = lazyregexp.New(`(?i)(^|[^a-z])mac($|[^a-z])`)
-	bmcWord     = lazyregexp.New(`(?i)(^|[^a-z])(` + bmcWords + `)($|[^a-z])`)
+	punctuation   = lazyregexp.New(`[^\pL\pN]+`)
+	addressWord   = lazyregexp.New(`add?r(ess(es|e|en)?)?`)
+	digits        = lazyregexp.New(`[0-9]+`)
+	macWord       = lazyregexp.New(`(?i)(^|[^a-z])mac($|[^a-z])`)
+	bmcWord       = lazyregexp.New(`(?i)(^|[^a-z])(` + bmcWords + `)($|[^a-z])`)
+	variableTitle = lazyregexp.New(`^vars\.[A-Za-z_][A-Za-z0-9_]{0,62}$`)
 	// The two parts of a title in a header of two rows.
 	addressTitle = lazyregexp.New(`^(mac|ip|ipv4)(address)?$`)
 	loginTitle   = lazyregexp.New(`^(default)?(` + userWords + `|` + passwordWords + `)$`)
@@ -109,6 +111,10 @@ func (o *TableOptions) meaning(title string) column {
 		}
 	}
 	if plain == "" {
+		return c
+	}
+	if variableTitle.MatchString(title) {
+		c.key = title
 		return c
 	}
 	if i := slices.IndexFunc(o.fields, func(f string) bool { return strings.ReplaceAll(f, "_", "") == plain }); i >= 0 {
@@ -223,7 +229,7 @@ func chooseColumns(s *sheet, columns []column) error {
 		case i == best[c.key] && c.rank == doubtful:
 			return s.header.errorAt(s.name, i, "column '%s' can have the addresses of the boot interface, of the BMC, or of another card: give --column '%[1]s=mac', --column '%[1]s=bmc_mac', or --column '%[1]s=' to skip it", c.title)
 		case i == best[c.key]:
-		case c.rank < winner.rank, c.rank != chosen && c.series == winner.series && c.number > winner.number:
+		case c.rank < winner.rank, c.key == rackColumn, c.rank != chosen && c.series == winner.series && c.number > winner.number:
 			columns[i].key = ""
 		case strings.EqualFold(c.title, winner.title):
 			return s.header.errorAt(s.name, i, "column '%s' is there for the second time: give --column %s= to skip one, or --column %[2]s=FIELD", c.title, columnLetters(i))
@@ -253,7 +259,7 @@ func (o *TableOptions) parseChoices() error {
 		if meant := (&TableOptions{fields: o.fields, Interfaces: o.Interfaces}).meaning(target); meant.rank == certain && meant.key != "" {
 			c.key = meant.key
 		} else if target != "" {
-			return BadFile("--column '%s': '%s' is not a field%s: choose from %s", text, target, o.suggestion(target), strings.Join(o.keys(), ", "))
+			return BadFile("--column '%s': '%s' is not a field%s: choose from %s, rack, vars.NAME", text, target, o.suggestion(target), strings.Join(o.keys(), ", "))
 		}
 		o.choices = append(o.choices, c)
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -30,6 +31,8 @@ type TableOptions struct {
 	Sheet      string   // of a workbook
 	// Networks have the networks of each interface in all groups.
 	Networks map[string][]netip.Prefix
+	// Tags returns the tags of the existing nodes, by name. Only a table with racks needs them.
+	Tags func() (map[string][]string, error)
 
 	fields  []string
 	choices []choice
@@ -55,6 +58,10 @@ func ReadTable(file string, content []byte, o TableOptions) (_ *Document, notes 
 	s.joinHeader(&o)
 	t := tableReader{sheet: s, Document: newDocument(file), nodes: inventory.Objects[inventory.NodeSpec]{}, filled: map[int]bool{}, fields: o.fields}
 	t.networks = o.Networks
+	t.tagsOf = func() (map[string][]string, error) { return nil, nil }
+	if o.Tags != nil {
+		t.tagsOf = sync.OnceValues(o.Tags)
+	}
 	t.unread = map[int]*unreadColumn{}
 	if t.columns, err = o.columnsOf(s); err != nil {
 		return nil, nil, err
@@ -88,6 +95,7 @@ type tableReader struct {
 	columns  []column
 	nodes    inventory.Objects[inventory.NodeSpec]
 	networks map[string][]netip.Prefix
+	tagsOf   func() (map[string][]string, error)
 	fields   []string // the keys that are no interfaces
 
 	unread    map[int]*unreadColumn
@@ -122,14 +130,14 @@ var rowNumber = lazyregexp.New(`^#[0-9]+$`)
 
 // isComment reports whether a row is a comment. In a skipped column, #1 is a number.
 func (t *tableReader) isComment(r row) bool {
-	return r.marked && !formulaError.MatchString(r.cell(0)) && (t.columns[0].key != "" || !rowNumber.MatchString(r.cell(0)))
+	return r.marked && !formulaError.MatchString(r.cell(0)) && (t.columns[0].marksNodes() || !rowNumber.MatchString(r.cell(0)))
 }
 
 // hasNoNode reports whether a row with values is a repeated header, a sum, a heading or a remark.
 func (t *tableReader) hasNoNode(r row) bool {
 	read, used, titles, name := 0, 0, 0, ""
 	for i, c := range t.columns {
-		if c.key == "" {
+		if !c.marksNodes() {
 			continue
 		}
 		read++
@@ -205,6 +213,7 @@ func (t *tableReader) withoutPassword(r row, err error) error {
 
 // readRow returns the node in a row.
 func (t *tableReader) readRow(r row) (name string, n inventory.Patch[inventory.NodeSpec], err error) {
+	rack, vars := "", inventory.Vars{}
 	for i := range r.cells {
 		v := r.cell(i)
 		switch {
@@ -223,6 +232,9 @@ func (t *tableReader) readRow(r row) (name string, n inventory.Patch[inventory.N
 			t.converted = cmp.Or(t.converted, r.line)
 		}
 		v, err = cellValue(c.key, v)
+		if c.key == rackColumn && err != nil { // an unreadable rack is no reason to refuse a delivery
+			continue
+		}
 		if err == nil {
 			err = t.checkLogin(r, i)
 		}
@@ -230,6 +242,11 @@ func (t *tableReader) readRow(r row) (name string, n inventory.Patch[inventory.N
 		case err != nil, v == "":
 		case c.key == "name":
 			name, err = v, inventory.CheckName("node", v)
+		case c.key == rackColumn:
+			rack = RackTag(v)
+		case strings.HasPrefix(c.key, varsKey):
+			vars[c.key[len(varsKey):]] = v
+			err = setJSON(&n, "vars+", vars)
 		default:
 			err = t.setField(&n, c.key, v)
 		}
@@ -240,7 +257,8 @@ func (t *tableReader) readRow(r row) (name string, n inventory.Patch[inventory.N
 	if name == "" {
 		return "", n, r.errorAt(t.name, 0, "this row has no name")
 	}
-	return name, n, nil
+	err = t.setRack(name, &n, rack)
+	return name, n, err
 }
 
 // What spreadsheets and their users write instead of a value.
@@ -333,11 +351,7 @@ func (t *tableReader) setField(n *inventory.Patch[inventory.NodeSpec], key, text
 		if err != nil {
 			return err
 		}
-		b, err := json.Marshal(v)
-		if err != nil {
-			return err
-		}
-		err = n.Set(key, b)
+		err = setJSON(n, key, v)
 		return cmp.Or(errors.Unwrap(err), err) // the caller adds the name of the column
 	}
 	return t.setAddresses(n, key, text)
