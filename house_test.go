@@ -91,7 +91,7 @@ var mayImport = map[string][]string{
 	},
 	"cli/internal/local":    {"internal/install/plan", "cli/internal/input", "internal/text/textfile", "inventory"},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/text/textfile", "inventory"},
-	"cli/internal/peer":     {"cli/internal/input", "internal/install/disklayout", "internal/text/textfile", "inventory"},
+	"cli/internal/peer":     {"cli/internal/input", "internal/install/bootfiles", "internal/install/disklayout", "internal/text/textfile", "inventory"},
 	"cli/internal/slurm":    {"internal/node/maintenance", "api", "cli/internal/rollout", "cli/internal/terminal", "inventory"},
 	"cli/internal/spelling": {},
 	"cli/internal/syntax12": {},

@@ -31,7 +31,7 @@ func TestImportAgain(t *testing.T) {
   p: {image name: el9, kernel: {args: [quiet]}, tags: {site: x}, ipmi: {username: u, password: Hunter2}}
   q: {}
 nodes:
-  n1: {profiles: [p], comment: c, network devices: {a: {ipaddr: 10.9.0.1/24, mtu: 9000, tags: {DNS1: 10.9.0.9}}, b: {device: ib0}}}
+  n1: {profiles: [p], comment: c, network devices: {a: {ipaddr: 10.9.0.1/24, mtu: 9000, tags: {DNSSEARCH: x.org}}, b: {device: ib0}}}
   n2: {profiles: [p], network devices: {a: {ipaddr: 10.9.0.2/24, mtu: 9000}, b: {device: ib0}}}
   n3: {profiles: [p], network devices: {a: {ipaddr: 10.9.0.3/24, mtu: 9000}, b: {device: ib0}}}
 `
@@ -49,8 +49,8 @@ nodes:
 		},
 		{"other login of a node", "", "n1: {|n1: {ipmi: {password: Hunter2b}, ", "p-2 p p", "the group (n1)"},
 		{
-			"removed values", "", "comment: c,||site: x||, mtu: 9000||, b: {device: ib0}||DNS1: 10.9.0.9||username: u,||  n3|#|[p]|[r]|  p:|  r:", "p p p",
-			"comment (n1);variable site (n[1-2]);BOOTIF.mtu of group p;interface ib0 of group p;nameservers (cluster);bmcsetup of group p;the node (n3);tag p (n[1-2])",
+			"removed values", "", "comment: c,||site: x||, mtu: 9000||, b: {device: ib0}||DNSSEARCH: x.org||username: u,||  n3|#|[p]|[r]|  p:|  r:", "p p p",
+			"comment (n1);variable site (n[1-2]);BOOTIF.mtu of group p;interface ib0 of group p;search (cluster);bmcsetup of group p;the node (n3);tag p (n[1-2])",
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

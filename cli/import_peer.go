@@ -3,14 +3,17 @@ package cli
 import (
 	"context"
 	"net/netip"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/peer"
 	"github.com/clustervision/luna/internal/text/plural"
 )
 
-// importPeer imports a file of Warewulf or xCAT. It prints the difference and the losses before the confirmation.
+// importPeer imports a file of Warewulf or xCAT. It prints the difference and the report before the confirmation.
 func importPeer(ctx context.Context, s *session, p *applying, name string, content []byte, group string) error {
 	for _, option := range []string{"column", "sheet"} {
 		if s.given(option) {
@@ -25,7 +28,7 @@ func importPeer(ctx context.Context, s *session, p *applying, name string, conte
 	if err != nil {
 		return err
 	}
-	r, err := peer.Read(name, content, peer.Options{Existing: existing, Group: group, Heads: heads})
+	r, err := peer.Read(name, content, peer.Options{Existing: existing, Group: group, Heads: heads, ServerConf: serverConf(p.file)})
 	if err != nil {
 		return err
 	}
@@ -33,23 +36,65 @@ func importPeer(ctx context.Context, s *session, p *applying, name string, conte
 	if err != nil {
 		return err
 	}
-	if len(r.Dropped) > 0 {
+	tellUrgent(s, r.Dropped)
+	if err := tellNextSteps(ctx, s, r); err != nil {
+		return err
+	}
+	tellOtherLosses(s, r.Dropped)
+	if len(w.Changes) == 0 || s.DryRun {
+		return nil
+	}
+	if err := p.commit(ctx, s, r.Document); err != nil {
+		return err
+	}
+	s.note("\nimported %s", plural.Count(r.Nodes, "node", "nodes"))
+	return nil
+}
+
+// serverConf returns the warewulf.conf beside a file, or nil. The report names a missing or unusable one.
+func serverConf(file string) []byte {
+	if file == "-" {
+		return nil
+	}
+	content, _, _ := input.ReadFile(filepath.Join(filepath.Dir(file), "warewulf.conf"), nil, 1<<20)
+	return content
+}
+
+// tellUrgent prints the losses that can keep nodes from booting or working, with their remedies.
+func tellUrgent(s *session, losses []peer.Loss) {
+	urgent := slices.DeleteFunc(slices.Clone(losses), func(l peer.Loss) bool { return !l.IsUrgent })
+	if len(urgent) > 0 {
+		s.note("\nCheck these points before the nodes boot:")
+	}
+	for _, l := range urgent {
+		s.note("  %s", l.Text)
+		if l.Command != "" {
+			s.note("    %s", l.Command)
+		}
+	}
+}
+
+// tellOtherLosses prints the remaining losses. Those without an effect share one line.
+func tellOtherLosses(s *session, losses []peer.Loss) {
+	var lines, harmless []string
+	for _, l := range losses {
+		switch {
+		case l.IsUrgent:
+		case !l.IsHarmless:
+			lines = append(lines, l.Text)
+		case !slices.Contains(harmless, l.Field):
+			harmless = append(harmless, l.Field)
+		}
+	}
+	if harmless != nil {
+		lines = append(lines, "without an effect on the nodes: "+strings.Join(harmless, ", "))
+	}
+	if lines != nil {
 		s.note("\nNot carried over:")
 	}
-	for _, line := range r.Dropped {
+	for _, line := range lines {
 		s.note("  %s", line)
 	}
-	if len(w.Changes) > 0 && !s.DryRun {
-		if err := p.commit(ctx, s, r.Document); err != nil {
-			return err
-		}
-		s.note("\nimported %s", plural.Count(r.Nodes, "node", "nodes"))
-	}
-	if peer.Recognize(content) == peer.Warewulf && len(r.WithoutDHCP) > 0 {
-		s.note("\nThe address of the old server is ipaddr in warewulf.conf. Unless it is the gateway or reserved, a node can get it:")
-		s.note("  luna network set %s reservedips+=ADDRESS", r.WithoutDHCP[0])
-	}
-	return tellNextSteps(ctx, s, r)
 }
 
 func addressesOfHeads(ctx context.Context, s *session) (all []netip.Addr, _ error) {

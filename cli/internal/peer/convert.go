@@ -18,9 +18,12 @@ import (
 type converter struct {
 	*site
 	Options
-	doc    inventory.Document
-	lines  map[string]int // see input.Document
-	images []Image
+	doc      inventory.Document
+	lines    map[string]int // see input.Document
+	images   []Image
+	settings inventory.ClusterSettings
+	members  []*member
+	domains  []string // the names of the boot networks of the file
 
 	nets         []*network
 	taken        map[netip.Addr]value // the name of the object and the line
@@ -37,8 +40,12 @@ func newConverter(s *site, o Options) *converter {
 		doc: inventory.Document{
 			Luna: inventory.DocumentVersion, Networks: inventory.Objects[inventory.NetworkSettings]{}, OSImages: inventory.Objects[inventory.OSImageSettings]{},
 			BMCSetups: inventory.Objects[inventory.BMCSettings]{}, Groups: inventory.Objects[inventory.GroupSpec]{}, Nodes: inventory.Objects[inventory.NodeSpec]{},
-			Switches: inventory.Objects[inventory.SwitchSpec]{}, OtherDevs: inventory.Objects[inventory.OtherDevSpec]{},
+			Switches: inventory.Objects[inventory.SwitchSpec]{}, OtherDevs: inventory.Objects[inventory.OtherDevSpec]{}, Files: inventory.Objects[inventory.FileSettings]{},
 		},
+	}
+	c.settings = inventory.DefaultClusterSettings()
+	if o.Existing.Cluster != nil {
+		o.Existing.Cluster.Into(&c.settings)
 	}
 	for _, n := range s.nodes {
 		c.lines["nodes/"+n.name] = n.line
@@ -68,16 +75,26 @@ func (c *converter) convert() {
 	for i, n := range c.nodes {
 		members[i] = c.member(n)
 	}
+	c.members = members
 	c.completeBootNetworks(members)
 	for _, m := range members {
 		c.keepHostname(m)
 		c.listNewGateways(m.node)
+		c.stateDefaultRoute(m, netip.PrefixFrom(netip.IPv4Unspecified(), 0))
+		c.stateDefaultRoute(m, netip.PrefixFrom(netip.IPv6Unspecified(), 0))
+		card := m.needs.Interfaces[inventory.BootIF]
+		if boot := c.networkNamed(cmp.Or(card.Network4, card.Network6)); boot != nil {
+			c.setNetwork(m.name, boot, &network{timeServers: m.timeServers})
+		}
 	}
 	c.addBMCSetups(members)
 	c.chooseGroups(members)
 	for _, part := range split(members, byGroup) {
+		c.addFiles(part[0].group, part)
 		c.addGroup(part[0].group, part)
 	}
+	c.addForwarders()
+	c.addRecords(members)
 	c.listLeftovers(members)
 	c.addNetworks()
 }
@@ -106,7 +123,7 @@ func (c *converter) member(n *node) *member {
 	for _, l := range n.links {
 		if l.canHaveMembers() && len(l.settings.Members) == 0 {
 			reason := fmt.Sprintf("the file has no members for the %s, so it has no connection: set its members in the group", l.kind())
-			c.drop(n.name, value{key: "the members of " + l.name, line: cmp.Or(l.line, n.line)}, reason)
+			c.alert(n.name, value{key: "the members of " + l.name, line: cmp.Or(l.line, n.line)}, reason)
 		}
 		c.setMTU(n, l)
 		spec, has := inventory.InterfaceSpec{InterfaceSettings: l.settings}, inventory.Addresses{}
@@ -188,11 +205,7 @@ func (c *converter) osimage(n *member) string {
 
 // treeOf returns the path that an import gives to a new osimage.
 func (c *converter) treeOf(image string) string {
-	directory := inventory.DefaultClusterSettings().Path
-	if c.Existing.Cluster != nil {
-		directory = cmp.Or(c.Existing.Cluster.Value.Path, directory)
-	}
-	return path.Join(directory, "os", image)
+	return path.Join(cmp.Or(c.settings.Path, inventory.DefaultClusterSettings().Path), "os", image)
 }
 
 // presentImage returns the name that an imported osimage has now. A renamed osimage keeps its path.
@@ -218,7 +231,8 @@ func (c *converter) completeBootNetworks(members []*member) {
 		}
 	}
 	for _, n := range c.nets {
-		if usual == "" && n.Prefix.Addr().Is4() && (n.Range != nil || len(c.nets) == 1) {
+		isOnlyChoice := len(c.nets) == 1 && (n.exists || c.program == XCAT) // a new network of Warewulf is that of other interfaces
+		if usual == "" && n.Prefix.Addr().Is4() && (n.Range != nil || isOnlyChoice) {
 			usual = n.name
 		}
 	}
@@ -227,7 +241,7 @@ func (c *converter) completeBootNetworks(members []*member) {
 		if spec.Network4+spec.Network6 != "" {
 			continue
 		}
-		reason := "the file has none, and no boot network is known: luna group set GROUP BOOTIF=NETWORK"
+		reason := "the file has none, and no boot network is known: give a network to BOOTIF in the group"
 		spec.Network4 = usual
 		if has := c.Existing.Groups[m.oldGroup].Value.Interfaces[inventory.BootIF]; has != nil {
 			spec.Network4 = cmp.Or(has.Value.Network4, usual)
@@ -237,7 +251,7 @@ func (c *converter) completeBootNetworks(members []*member) {
 			c.bootNetworks[spec.Network4]++
 		}
 		m.needs.Interfaces[inventory.BootIF] = spec
-		c.drop(m.name, value{key: "the boot address", line: m.line}, reason)
+		c.alert(m.name, value{key: "the boot address", line: m.line}, reason)
 	}
 }
 
@@ -266,7 +280,7 @@ func (c *converter) addBMCSetups(members []*member) {
 		}
 		if reason != "" {
 			line := cmp.Or(m.password.line, m.user.line, c.taken[m.addresses[inventory.BMC].V4].line)
-			c.drop(m.name, value{key: "the login of the BMC", line: line}, reason+": add a bmcsetup to the group")
+			c.alert(m.name, value{key: "the login of the BMC", line: line}, reason+": add a bmcsetup to the group")
 			continue
 		}
 		if logins[login] == "" {

@@ -85,6 +85,6 @@ func (c *converter) keepHostname(m *member) {
 	case domain.text != "":
 		c.drop(m.name, hostname, fmt.Sprintf("the domain becomes %[1]s instead of %[2]s: luna network rename %[1]s %[2]s", boot.name, domain.text))
 	case c.program == XCAT:
-		c.drop(m.name, hostname, fmt.Sprintf("the file has no domain, so the domain becomes %[1]s: luna network rename %[1]s DOMAIN", boot.name))
+		c.drop(m.name, hostname, "the file has no domain, so the name of network '"+boot.name+"' becomes the domain")
 	}
 }

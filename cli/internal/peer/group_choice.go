@@ -129,8 +129,9 @@ func groupName(members []*member) string {
 	}
 	for _, v := range members[0].tags {
 		tag := v.text
-		// These groups of xCAT name a method for the BMC, and no kind of nodes.
-		if tag != "ipmi" && tag != "openbmc" && !slices.ContainsFunc(members, func(m *member) bool { return !hasText(m.tags, tag) }) {
+		// These groups of xCAT name a method for the BMC or a place, and no kind of nodes.
+		isKind := tag != "ipmi" && tag != "openbmc" && v.key != "rack"
+		if isKind && !slices.ContainsFunc(members, func(m *member) bool { return !hasText(m.tags, tag) }) {
 			return tag
 		}
 	}

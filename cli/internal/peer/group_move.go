@@ -81,11 +81,13 @@ func differences(before, after map[string]string) (texts []string) {
 	return texts
 }
 
-// filesOf returns the first paths of the files of a group, and the number of the others.
+// filesOf returns the first paths of the files of a group after the import, and the number of the others.
 func (c *converter) filesOf(group string) string {
 	const shown = 10
 	var paths []string
-	for _, name := range c.Existing.Files.Names() {
+	names := append(c.Existing.Files.Names(), c.doc.Files.Names()...)
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
 		if scope, path := inventory.SplitFileName(name); scope == "%"+group {
 			paths = append(paths, path)
 		}

@@ -51,8 +51,7 @@ func (b *ledger) track(object string, v value) value {
 		return v
 	}
 	b.reach(v)
-	const reason = "the value has no effect on nodes, because it does not fit the other values of the object"
-	v.record = &record{cause: cause{v.key, reason}, ledger: b, object: object, line: v.line}
+	v.record = &record{cause: cause{field: v.key, reason: noFit}, ledger: b, object: object, line: v.line}
 	b.records = append(b.records, v.record)
 	return v
 }
@@ -77,6 +76,14 @@ func (v value) ifUnused(reason string) value {
 		v.record.reason = reason
 	}
 	return v
+}
+
+// giveBack takes a use back, so that the value is a loss unless other code uses it.
+func (v value) giveBack(reason string) {
+	if v.record != nil {
+		v.record.used = false
+	}
+	v.ifUnused(reason)
 }
 
 // withText returns the value with a different text and the same record.
@@ -128,7 +135,7 @@ func (b *ledger) dropUnused() {
 		_, name, _ := strings.Cut(object, " ")
 		for _, v := range values {
 			if v.text != "" && !b.reached[[2]string{v.key, v.text}] {
-				b.drop(name, v.withText(""), "the value has no effect on nodes, because other values replace it")
+				b.drop(name, v.withText(""), replaced)
 			}
 		}
 	}
@@ -152,7 +159,11 @@ func (b *ledger) dropObject(kind, name string, line int, reason string) {
 }
 
 // cause is a field that is not converted, with the reason.
-type cause struct{ field, reason string }
+type cause struct {
+	field, reason string
+	isUrgent      bool
+	command       string
+}
 
 // loss has the objects with the same cause.
 type loss struct {
@@ -160,43 +171,47 @@ type loss struct {
 	objects []string
 }
 
-// noField is the reason for a field without a counterpart.
-const noField = "Luna has no such setting, so the value has no effect on nodes"
-
 // drop records that the value of an object is not converted. The reason must not contain a secret.
 func (b *ledger) drop(object string, v value, reason string) {
+	b.lose(object, v, cause{field: v.key, reason: reason})
+}
+
+// alert is drop for a loss that can keep a node from booting or working.
+func (b *ledger) alert(object string, v value, reason string) { b.advise(object, v, reason, "") }
+
+// advise is alert with a remedy, which a shell can run as it is, also twice.
+func (b *ledger) advise(object string, v value, reason, command string) {
+	b.lose(object, v, cause{v.key, reason, true, command})
+}
+
+func (b *ledger) lose(object string, v value, why cause) {
 	if v.line == 0 {
 		return
 	}
 	v.use()
 	b.reach(v)
-	l := b.dropped[cause{v.key, reason}]
+	l := b.dropped[why]
 	if l == nil {
 		l = &loss{line: v.line}
-		b.dropped[cause{v.key, reason}] = l
+		b.dropped[why] = l
 	}
 	l.line, l.objects = min(l.line, v.line), append(l.objects, object)
 }
 
-// losses returns a text for each dropped field, in the order of the file.
-func (b *ledger) losses(file string) (texts []string) {
+// losses returns the dropped fields, in the order of the file.
+func (b *ledger) losses(file string) (all []Loss) {
 	b.dropUnused()
-	type entry struct {
-		line int
-		text string
-	}
-	var all []entry
 	for key, l := range b.dropped {
 		slices.Sort(l.objects)
 		names := inventory.CompressHostlist(slices.Compact(l.objects))
 		if len(names) > 100 && key.field != moveKey {
 			names = fmt.Sprintf("%.60s and more", names)
 		}
-		all = append(all, entry{l.line, fmt.Sprintf("%s:%d: %.100s (%s): %s", file, l.line, key.field, names, key.reason)})
+		text := fmt.Sprintf("%s:%d: %.100s (%s): %s", file, l.line, key.field, names, key.reason)
+		all = append(all, Loss{key.field, text, key.command, key.isUrgent, slices.Contains(harmless, key.reason), l.line})
 	}
-	slices.SortFunc(all, func(a, b entry) int { return cmp.Or(cmp.Compare(a.line, b.line), strings.Compare(a.text, b.text)) })
-	for _, e := range all {
-		texts = append(texts, e.text)
-	}
-	return texts
+	slices.SortFunc(all, func(a, b Loss) int {
+		return cmp.Or(cmp.Compare(a.line, b.line), strings.Compare(a.Text+a.Command, b.Text+b.Command))
+	})
+	return all
 }

@@ -55,7 +55,8 @@ func checkKeys(t *testing.T, object, prefix, keys string, fileWith func(key stri
 			if err != nil {
 				continue
 			}
-			isAboutKey := func(line string) bool {
+			isAboutKey := func(l Loss) bool {
+				line := l.Text
 				isLogin := strings.HasSuffix(key, "username") || strings.HasSuffix(key, "password")
 				return listed.MatchString(line) && (isLogin || !strings.Contains(line, "the login"))
 			}
@@ -132,6 +133,8 @@ func TestMeanings(t *testing.T) {
 		site    = "s:\n objtype=site\n domain=x.org\n"
 		old     = "WW_INTERNAL: 43\n"
 		devices = "nodes:\n n1:\n  network devices:\n"
+		cards   = "   a: {device: e1, primary: true, hwaddr: '02:00:00:00:00:01', ipaddr: 192.0.2.1/24}\n   b: {hwaddr: '02:00:00:00:00:02', ipaddr: 10.0.0.1/24}\n"
+		second  = " n2:\n  network devices:\n   b: {hwaddr: '02:00:00:00:00:03', ipaddr: 10.0.0.2/24}\n"
 	)
 	disks := string(sample(t, "disks.conf"))
 	for _, tc := range []struct{ file, existing, want string }{
@@ -155,6 +158,19 @@ func TestMeanings(t *testing.T) {
 		{xcat + " nicdevices.br0=e1\n", "", "stp=yes"},
 		{xcat + " provmethod=mine\n", "", "becomes diskless"},
 		{xcat + site, "", "network x.org "},
+		{devices + cards, "", `"mac":"02:00:00:00:00:02"`},
+		{devices + strings.Replace(cards, "192.0.2.", "10.8.0.", 1) + second, "", `"mac":"02:00:00:00:00:02"`},
+		{devices + "   a: {ipaddr: 10.0.0.1/24, gateway: 10.0.0.8}\n" + strings.Replace(second, "/24", "/24, gateway: 10.0.0.9", 1), "", `"routes":["0.0.0.0/0=10.0.0.9"]`},
+		{devices + "   a: {ipaddr: 10.1.0.1/24}\n" + second, "", `"search":"cluster-2 cluster"`},
+		{devices + "   a: {ipaddr: 192.0.2.1/24}\n" + second, "", "without DHCP [cluster]\n"},
+		{"nodes:\n n1: {ipmi: {ipaddr: 10.0.0.1/24}}\n", "", "without DHCP []"},
+		{devices + "   a: {ipaddr: 10.0.0.1/24, tags: {DNS: 192.0.2.53}}\n", `"cluster":{"dns":false}`, `"nameservers":["192.0.2.53"]`},
+		{"nodes:\n n1: {resources: {fstab: [{spec: //nas/a b, file: /a, mntops: password=Hunter2}]}}\n", "", `\\040b /a nfs password=Hunter2 0 0\n","secret":true`},
+		{"nodes:\n n1: {resources: {fstab: [{file: /a}]}}\n", "", "resources.fstab (n1): Luna cannot read"},
+		{"nodes:\n n1: {tags: {localtime: ../../../etc/shadow}}\n", "", "this is not a time zone"},
+		{"n1:\n  image name: el9\n", "", `node n1 {"group":"default"`},
+		{xcat + " nicips.e1=10.1.0.1\n nicextraparams.e1=GATEWAY=10.1.0.9\nb:\n objtype=network\n net=10.1.0.0/24\n", "", `"routes":["0.0.0.0/0=10.1.0.9"]`},
+		{xcat + " routenames=lost\n", "", "the node lacks the route 'lost'"},
 		{xcat + site, `"networks":{"old":{"network":"10.0.0.0/24"}}`, "luna network rename old x.org"},
 		{string(sample(t, "bond-4.5.conf")), `"networks":{"old":{"network":"10.40.0.0/24"}}`, `"domain":null`},
 		{disks, `"groups":{"scratch-2":{"root":"disk"}}`, `node kept {"group":"scratch-3"`},

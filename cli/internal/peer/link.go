@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +18,7 @@ func setBootLink(links []*link, boot *link) {
 		}
 		if upper := links[at]; len(boot.addresses) == 0 {
 			boot.addresses, upper.addresses = upper.addresses, nil
+			boot.isPrimary = upper.isPrimary
 		}
 		lower = links[at].name
 	}
@@ -69,4 +71,16 @@ func (l *link) setTag(v value) {
 	}
 	v.use()
 	l.settings.VLAN = id
+}
+
+// reaches reports whether an address is in a subnet of the interface.
+func (l *link) reaches(other netip.Addr) bool {
+	return slices.ContainsFunc(l.addresses, func(a address) bool { return a.bits > 0 && netip.PrefixFrom(a.Addr, a.bits).Contains(other) })
+}
+
+func oneIf(applies bool) int {
+	if applies {
+		return 1
+	}
+	return 0
 }

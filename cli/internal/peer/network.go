@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -18,10 +19,11 @@ const maxNetworks = 1000
 
 // network is a network of the file or of the cluster.
 type network struct {
-	name   string
-	from   value
-	exists bool              // in the cluster. The import changes only its reservations
-	inFile map[string]string // the fields that the file has; nil if the file does not use the network
+	name          string
+	from          value
+	exists        bool // in the cluster. The import changes only its reservations and its DNS records
+	hasNewRecords bool
+	inFile        map[string]string // the fields that the file has; nil if the file does not use the network
 	inventory.NetworkSettings
 	// The following values of a declared network are not checked yet.
 	gateway, search, domain, mtu, dhcpRange value
@@ -77,6 +79,11 @@ func (c *converter) findNetworks() {
 		}
 	}
 	c.nameBootNetworks()
+	for _, n := range c.nodes {
+		if boot := c.bootNetworkOf(n); boot != nil && !slices.Contains(c.domains, boot.name) {
+			c.domains = append(c.domains, boot.name)
+		}
+	}
 	for i, n := range c.networks {
 		if known[i] != nil {
 			c.setNetwork(n.name, known[i], n)
@@ -125,61 +132,106 @@ func (c *converter) setNetwork(object string, n, from *network) {
 	if n.inFile == nil {
 		n.inFile = map[string]string{}
 	}
-	set := func(v value, field string, isSet, isSame bool, store func()) {
-		n.inFile[field] = cmp.Or(n.inFile[field], v.text)
+	// wanted follows the name of the field in a command.
+	set := func(v value, field, wanted string, isSet, isSame bool, store func()) {
+		if v.line == 0 {
+			return
+		}
+		n.inFile[field] = cmp.Or(n.inFile[field], wanted)
 		switch {
-		case v.line == 0 || isSame:
+		case isSame:
 			v.use()
+		case n.inFile[field] != wanted, isSet && !n.exists: // a gateway can still become a route
+			v.giveBack(fmt.Sprintf("network '%s' has a different value from an earlier line", n.name))
 		case n.exists:
-			c.drop(object, v, fmt.Sprintf("network '%[1]s' exists with a different value: luna network set %[1]s %[2]s=VALUE", n.name, field))
-		case isSet:
-			c.drop(object, v, fmt.Sprintf("network '%s' has a different value from an earlier line", n.name))
+			c.advise(object, v, fmt.Sprintf("network '%s' exists with a different value", n.name), fmt.Sprintf("luna network set %s %s%s", n.name, field, wanted))
 		default:
 			v.use()
 			store()
 		}
 	}
 	if gateway := c.servers(object, from.gateway); len(gateway) > 0 && !inventory.OnLink(n.Prefix, gateway[0]) {
-		c.drop(object, from.gateway, fmt.Sprintf("the gateway is not in network '%s' (%s)", n.name, n.Prefix))
+		report := c.drop
+		if slices.Contains(c.domains, n.name) {
+			report = c.alert
+		}
+		report(object, from.gateway, fmt.Sprintf("the gateway is not in network '%s' (%s)", n.name, n.Prefix))
 	} else if len(gateway) > 0 {
-		set(from.gateway, "gateway", n.Gateway != nil, n.Gateway != nil && *n.Gateway == gateway[0], func() { n.Gateway = &gateway[0] })
+		set(from.gateway, "gateway", "="+commaList(gateway), n.Gateway != nil, n.Gateway != nil && *n.Gateway == gateway[0], func() { n.Gateway = &gateway[0] })
 	}
 	const maxResolvers = 3
-	for _, v := range from.nameservers[min(len(from.nameservers), maxResolvers):] {
-		c.drop(object, v, "nodes use only the first three name servers")
-	}
-	if list := c.servers(object, from.nameservers[:min(len(from.nameservers), maxResolvers)]...); list != nil {
-		for _, v := range from.nameservers {
-			set(v, "nameservers", n.DNS != nil, slices.Equal(n.DNS, list), func() { n.DNS = list })
+	if c.settings.DNS {
+		c.forwarders = append(c.forwarders, from.nameservers...)
+	} else if list := c.servers(object, from.nameservers...); list != nil {
+		for _, v := range from.nameservers[min(len(from.nameservers), maxResolvers):] {
+			c.drop(object, v, "nodes use only the first three name servers")
 		}
+		list = list[:min(len(list), maxResolvers)]
+		set(from.nameservers[0], "nameservers", "="+commaList(list), n.DNS != nil, slices.Equal(n.DNS, list), func() { n.DNS = list })
 	}
-	if list := c.servers(object, from.timeServers...); list != nil {
-		set(from.timeServers[0], "ntp_servers", n.NTP != nil, slices.Equal(n.NTP, list), func() { n.NTP = list })
+	if list := c.timeServers(object, n, from.timeServers); list != nil {
+		isMissing := func(a netip.Addr) bool { return !slices.Contains(n.NTP, a) }
+		set(from.timeServers[0], "ntp_servers", "+="+commaList(list), n.NTP != nil, !slices.ContainsFunc(list, isMissing), func() { n.NTP = list })
 	}
-	search := strings.Join(strings.FieldsFunc(from.search.text, func(r rune) bool { return strings.ContainsRune(" ,;", r) }), " ")
-	set(from.search, "search", n.Search != "", n.Search == search, func() { n.Search = search })
+	search := c.searchList(n, from.search.text)
+	if n.exists {
+		search = c.searchList(n, n.Search+" "+from.search.text)
+	}
+	hasSearch := n.Search == search || n.exists && n.Search == "" && n.name == search
+	set(from.search, "search", "='"+strings.ReplaceAll(search, "'", `'\''`)+"'", n.Search != "", hasSearch, func() { n.Search = search })
 	if mtu := c.networkMTU(object, n, from.mtu); mtu > 0 {
-		set(from.mtu, "mtu", n.MTU != nil, n.MTU != nil && *n.MTU == mtu, func() { n.MTU = &mtu })
+		set(from.mtu, "mtu", "="+strconv.Itoa(mtu), n.MTU != nil, n.MTU != nil && *n.MTU == mtu, func() { n.MTU = &mtu })
 	}
 	var ranges inventory.AddrRanges
 	if err := ranges.UnmarshalText([]byte(strings.ReplaceAll(from.dhcpRange.text, ";", ","))); err != nil {
 		c.fail(from.dhcpRange.line, "%s: %v", from.dhcpRange.key, err)
 	}
 	// The other program still answers DHCP, so the heads must not begin.
-	set(from.dhcpRange, "dhcp_range", n.Range != nil, slices.Equal(n.Range, ranges), func() { n.Range, n.DHCP, n.dhcpRange = ranges, new(false), from.dhcpRange })
+	wanted := "=" + ranges.String()
+	if !n.ServesDHCP() {
+		wanted += " dhcp=no"
+	}
+	set(from.dhcpRange, "dhcp_range", wanted, n.Range != nil, slices.Equal(n.Range, ranges), func() { n.Range, n.DHCP, n.dhcpRange = ranges, new(false), from.dhcpRange })
 }
 
-// servers returns the values that are IP addresses, and drops host names and keywords.
+func commaList(addresses []netip.Addr) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(addresses), "[]"), " ", ",")
+}
+
+// servers returns the addresses of the values, and drops unknown host names.
 func (c *converter) servers(object string, values ...value) (list []netip.Addr) {
 	for _, v := range values {
-		if a, err := netip.ParseAddr(v.text); err != nil {
-			c.drop(object, v, fmt.Sprintf("'%.60s' is not an IP address, so the nodes do not get it: luna network set", v.text))
-		} else if !a.IsUnspecified() {
+		a, known := c.resolve(v)
+		if !known {
+			a, _ = netip.ParseAddr(v.text)
+		}
+		switch {
+		case v.text == xcatMaster && !known:
+			c.alert(object, v, "the file has no address for "+xcatMaster+", so the nodes do not get it: append the output of lsdef -t site -z")
+		case !a.IsValid() || a.Zone() != "":
+			c.alert(object, v, fmt.Sprintf("'%.60s' is not an IP address, so the nodes do not get it: write the address, and import the file again", v.text))
+		case !a.IsUnspecified() && !slices.Contains(list, a):
 			v.use() // the caller stores or drops the list as a whole
 			list = append(list, a)
 		}
 	}
 	return list
+}
+
+var domainName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9.-]*[A-Za-z][0-9]*$`)
+
+// timeServers is servers with a command for each name outside of the file, because a network stores only addresses.
+func (c *converter) timeServers(object string, n *network, values []value) []netip.Addr {
+	var others []value
+	for _, v := range values {
+		if !domainName.MatchString(v.text) || v.text == oldServer || c.hosts[v.text].IsValid() {
+			others = append(others, v)
+			continue
+		}
+		command := fmt.Sprintf("luna network set %s ntp_servers+=$(getent ahostsv4 %s | sed 's/ .*//;q')", n.name, v.text)
+		c.advise(object, v, "a network needs the address of the time server "+v.text, command)
+	}
+	return c.servers(object, others...)
 }
 
 // parseNumber parses a whole number. A missing value gives 0.
@@ -211,7 +263,7 @@ func (c *converter) place(object string, a address, boots bool) *network {
 		if boots {
 			c.fail(a.from.line, "no network has the address %s of %s: %s", a.Addr, object, remedy)
 		}
-		c.drop(object, a.from, "no network has the address, so it is left out: "+remedy)
+		c.alert(object, a.from, "no network has the address, so it is left out: "+remedy)
 		return nil
 	}
 	if a.bits > 0 && a.bits != n.Prefix.Bits() {
@@ -245,7 +297,15 @@ func (c *converter) addNetworks() {
 	for _, n := range c.nets {
 		if n.exists {
 			c.changeReservations(n, c.toReserve(n, unused, owners))
+			if n.hasNewRecords {
+				p := c.doc.Networks[n.name]
+				extend(c, &p, "include", n.Include, 1)
+				c.doc.Networks[n.name] = p
+			}
 			continue
+		}
+		if search := c.searchList(n, n.Search); search != n.name {
+			n.Search = search
 		}
 		for a := range c.taken {
 			if n.Range == nil {
@@ -267,10 +327,17 @@ func (c *converter) addNetworks() {
 	}
 }
 
-// withoutDHCP returns the boot networks on which the heads do not answer DHCP.
+// withoutDHCP returns the boot networks on which the heads do not answer DHCP. If the file has machines, only their networks count.
 func (c *converter) withoutDHCP() (names []string) {
+	withMachines := map[string]bool{}
+	for _, m := range c.members {
+		if m.mac != "" || m.port.text != "" {
+			withMachines[m.needs.Interfaces[inventory.BootIF].Network4] = true
+		}
+	}
 	for _, n := range c.nets {
-		if c.bootNetworks[n.name] > 0 && !n.ServesDHCP() {
+		boots := withMachines[n.name] || len(withMachines) == 0 && c.bootNetworks[n.name] > 0
+		if boots && !n.ServesDHCP() {
 			names = append(names, n.name)
 		}
 	}

@@ -30,8 +30,10 @@ const (
 
 var (
 	warewulfKey = lazyregexp.New(`(?m)^["']?(WW_INTERNAL|nodeprofiles|nodes)["']? *:(\s|$)`)
-	lunaKey     = lazyregexp.New(`(?m)^["']?luna["']? *:`)
-	xcatLine    = lazyregexp.New(`(?m)^(# <xCAT data object stanza file>|[ \t]*objtype[ \t]*=|Object name: )`)
+	// exportKey matches the keys of a node in the YAML of wwctl node export, which has only nodes.
+	exportKey = lazyregexp.New(`(?m)^\S+:\n(.*\n)*? +(network devices|image name|container name|profiles):(\s|$)`)
+	lunaKey   = lazyregexp.New(`(?m)^["']?luna["']? *:`)
+	xcatLine  = lazyregexp.New(`(?m)^(# <xCAT data object stanza file>|[ \t]*objtype[ \t]*=|Object name: )`)
 )
 
 // Recognize returns the program that has written a file, or "".
@@ -42,7 +44,8 @@ func Recognize(content []byte) string {
 	case bytes.IndexByte(text, 0) >= 0:
 	case xcatLine.Match(text):
 		return XCAT
-	case warewulfKey.Match(text) && !lunaKey.Match(text):
+	case lunaKey.Match(text):
+	case warewulfKey.Match(text), exportKey.Match(text):
 		return Warewulf
 	}
 	return ""
@@ -56,18 +59,30 @@ type Options struct {
 	Group string
 	// Heads are the addresses of the heads, which cannot be reserved.
 	Heads []netip.Addr
+	// ServerConf is the warewulf.conf that belongs to a nodes.conf, or nil.
+	ServerConf []byte
 }
 
 // Result is a converted file.
 type Result struct {
 	*input.Document
 	Nodes int
-	// Dropped has a line for each field that the document lacks, with the position and the reason. No line has a password.
-	Dropped []string
+	// Dropped has each field that the document lacks.
+	Dropped []Loss
 	// Images are the osimages of the nodes.
 	Images []Image
 	// WithoutDHCP are the boot networks on which the heads do not answer DHCP.
 	WithoutDHCP []string
+}
+
+// Loss is a field that the import cannot convert.
+type Loss struct {
+	Field      string
+	Text       string // with the position and the reason, and without passwords
+	Command    string // the remedy, or ""
+	IsUrgent   bool   // the loss can keep nodes from booting or working
+	IsHarmless bool   // nodes do not notice it
+	line       int
 }
 
 // Image is an osimage.
@@ -85,11 +100,11 @@ func Read(file string, content []byte, o Options) (Result, error) {
 	if err := textfile.Check(file, text); err != nil {
 		return Result{}, input.BadFile("%v", err)
 	}
-	s := &site{file: file, program: Recognize(content), ledger: newLedger(), trees: map[string]string{}}
+	s := &site{file: file, program: Recognize(content), ledger: newLedger(), trees: map[string]string{}, hosts: map[string]netip.Addr{}}
 	if s.program == XCAT {
 		readXCAT(s, string(text))
 	} else {
-		readWarewulf(s, text)
+		readWarewulf(s, text, o)
 	}
 	if s.err == nil && len(s.nodes)+len(s.networks)+len(s.devices) == 0 {
 		return Result{}, input.BadFile("%s has no node in it", file)
@@ -112,26 +127,31 @@ type site struct {
 	file, program string
 	nodes         []*node
 	devices       []*device
-	networks      []*network        // only the declared networks
-	trees         map[string]string // by the name of the image in the file
-	domain        value             // of the nodes whose network has no domain
-	err           error             // the first error
+	networks      []*network            // only the declared networks
+	trees         map[string]string     // by the name of the image in the file
+	domain        value                 // of the nodes whose network has no domain
+	forwarders    []value               // the name servers of the old server
+	hosts         map[string]netip.Addr // the names that only the other program resolves, such as warewulf and n1-ib0
+	err           error                 // the first error
 }
 
 // node has the values of a node, including the inherited values.
 type node struct {
-	name    string
-	line    int
-	family  string  // only nodes of the same family share a new group. It is also the name of the group
-	tags    []value // without a family, a common tag is the name of the group
-	image   value
-	storage storage
-	mac     inventory.MAC
-	cards   []inventory.MAC // further boot cards
-	bmcMAC  inventory.MAC
-	links   []*link
-	options []value // kernel options, one in each value
-	vars    map[string]value
+	name        string
+	line        int
+	family      string  // only nodes of the same family share a new group. It is also the name of the group
+	tags        []value // without a family, a common tag is the name of the group
+	image       value
+	storage     storage
+	mac         inventory.MAC
+	cards       []inventory.MAC // further boot cards
+	bmcMAC      inventory.MAC
+	links       []*link
+	options     []value // kernel options, one in each value
+	vars        map[string]value
+	mounts      []value // lines of an fstab
+	timeZone    value
+	timeServers []value
 	// Values in the lines from ownFrom to ownTo belong to the node itself, and never go to its group.
 	ownFrom, ownTo int
 
@@ -156,6 +176,7 @@ type link struct {
 	mtu       value     // not checked yet
 	addresses []address // at most one of each family
 	network   string    // name for a new network
+	isPrimary bool      // its gateway has priority
 }
 
 // address is an address with the settings of its network, as far as the file has them.

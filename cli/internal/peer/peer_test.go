@@ -19,7 +19,7 @@ import (
 
 var update = flag.Bool("update", false, "write testdata/*.golden anew")
 
-var samples = []string{"warewulf46.conf", "warewulf43.conf", "xcat.stanza", "bond-4.5.conf", "primary-without-mac.conf", "diskful.stanza", "disks.conf"}
+var samples = []string{"warewulf46.conf", "warewulf43.conf", "xcat.stanza", "bond-4.5.conf", "primary-without-mac.conf", "diskful.stanza", "disks.conf", "site.conf", "site.stanza"}
 
 func sample(t testing.TB, name string) []byte {
 	t.Helper()
@@ -54,8 +54,15 @@ func describe(t *testing.T, name string, content []byte, o Options) string {
 			fmt.Fprintf(&b, "%s %s %s\n", s.Object, name, objects[name])
 		}
 	}
-	fmt.Fprintf(&b, "images %v\nwithout DHCP %v\n%s\n", r.Images, r.WithoutDHCP, strings.Join(r.Dropped, "\n"))
-	if strings.Contains(strings.Join(r.Dropped, "\n"), "Hunter2") {
+	if sections["cluster"] != nil {
+		fmt.Fprintf(&b, "cluster %s\n", sections["cluster"])
+	}
+	fmt.Fprintf(&b, "images %v\nwithout DHCP %v\n", r.Images, r.WithoutDHCP)
+	for _, l := range r.Dropped {
+		mark := map[bool]string{true: "urgent: "}[l.IsUrgent] + map[bool]string{true: "harmless: "}[l.IsHarmless]
+		fmt.Fprintln(&b, strings.TrimSpace(mark+l.Text+"\n"+l.Command))
+	}
+	if strings.Contains(fmt.Sprint(r.Dropped), "Hunter2") {
 		t.Errorf("the list of losses has a password: %v", r.Dropped)
 	}
 	return b.String()

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"cmp"
+	"net/netip"
 	"path"
 	"strings"
 
@@ -15,13 +16,20 @@ type warewulf struct {
 	yamlReader
 	profiles map[string]fields
 	unused   map[string]int // the lines of the profiles that no node has
+	heads    []netip.Addr
+	exports  []value        // the lines of the fstab that warewulf.conf gives to all nodes
+	usage    map[string]int // the number of nodes with each network device
 }
 
-func readWarewulf(s *site, text []byte) {
-	w := &warewulf{yamlReader: yamlReader{site: s, budget: maxValues}, profiles: map[string]fields{}, unused: map[string]int{}}
+func readWarewulf(s *site, text []byte, o Options) {
+	w := &warewulf{yamlReader: yamlReader{site: s, budget: maxValues}, profiles: map[string]fields{}, unused: map[string]int{}, heads: o.Heads, usage: map[string]int{}}
 	nodes := &yaml.Node{}
 	top := w.parse(text)
+	if !warewulfKey.Match(text) {
+		nodes, top = top, nodes
+	}
 	w.readRelease(top)
+	w.readServer(o.ServerConf)
 	w.pairs(top, "the file", func(key, v *yaml.Node) {
 		switch key.Value {
 		case "WW_INTERNAL":
@@ -37,10 +45,20 @@ func readWarewulf(s *site, text []byte) {
 			s.drop("the file", value{key: key.Value, line: key.Line}, noField)
 		}
 	})
+	var own []fields
 	w.pairs(nodes, "'nodes'", func(name, v *yaml.Node) {
-		own := w.object("node", name.Value, v)
-		w.node(&node{name: name.Value, line: name.Line, ownFrom: name.Line, ownTo: lastLine(v)}, own)
+		f := w.object("node", name.Value, v)
+		for _, device := range f.keys("network devices") {
+			w.usage[device]++
+		}
+		own = append(own, f)
+		w.nodes = append(w.nodes, &node{name: name.Value, line: name.Line, ownFrom: name.Line, ownTo: lastLine(v)})
 	})
+	for i, n := range w.nodes {
+		if w.err == nil {
+			w.node(n, own[i])
+		}
+	}
 	for name, line := range w.unused {
 		s.dropObject("profile", name, line, "no node has the profile")
 	}
@@ -72,7 +90,7 @@ func (w *warewulf) inherit(n *node, own fields) nodeFields {
 	for _, name := range withoutNegated(w.expand(names, map[string]bool{})) {
 		profile, exists := w.profiles[name.text]
 		if !exists {
-			w.drop(n.name, name, "the file has no profile '"+nameFrom(name.text)+"'")
+			w.alert(n.name, name, "the file has no profile '"+nameFrom(name.text)+"'")
 			continue
 		}
 		delete(w.unused, name.text)
@@ -122,8 +140,8 @@ func (w *warewulf) node(n *node, own fields) {
 	w.links(n, f)
 	w.bmc(n, f)
 	w.disks(n, f)
+	w.overlays(n, f)
 	f.dropRest(warewulfReasons, noField)
-	w.nodes = append(w.nodes, n)
 }
 
 func (w *warewulf) bmc(n *node, f nodeFields) {

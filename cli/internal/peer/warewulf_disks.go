@@ -56,7 +56,7 @@ func (w *warewulf) disks(n *node, f nodeFields) {
 		default:
 			n.storage.layout = layout
 			useAll(d.values...)
-			w.drop(n.name, whole, "the field disks of the group selects the disk by {"+d.match+"}. The first boot stops at the old partitions. "+
+			w.alert(n.name, whole, "the field disks of the group selects the disk by {"+d.match+"}. The first boot stops at the old partitions. "+
 				"Check with luna why that only this disk matches, and then run luna node reinstall --wipe")
 		}
 		for _, v := range d.values {

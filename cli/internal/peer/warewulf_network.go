@@ -38,8 +38,13 @@ func (w *warewulf) links(n *node, f nodeFields) {
 	for _, d := range devices {
 		n.links = append(n.links, d.link)
 		d.joinMaster(devices)
+		d.isPrimary = d.primary.text != ""
+		if len(d.addresses) > 0 {
+			w.hosts[n.name+"-"+d.network] = d.addresses[0].Addr
+			w.hosts[n.name+"-"+d.name] = d.addresses[0].Addr
+		}
 	}
-	boot := bootDevice(devices)
+	boot := w.bootDevice(devices)
 	for _, d := range devices {
 		if d.kind() == inventory.TypeBond {
 			d.setBondOptions(w.isOld && !w.before45 || d.isOldStyle)
@@ -49,7 +54,7 @@ func (w *warewulf) links(n *node, f nodeFields) {
 			continue
 		}
 		if d.device.use() == "" {
-			w.drop(n.name, value{key: "the device of network devices." + d.name, line: cmp.Or(d.line, n.line)},
+			w.alert(n.name, value{key: "the device of network devices." + d.name, line: cmp.Or(d.line, n.line)},
 				"the file has none, so the interface is called "+d.name+". A card works only with the name that the kernel gives to it: rename the interface in the group")
 		}
 	}
@@ -94,31 +99,34 @@ func (d *netdev) stack(devices []*netdev) []*netdev {
 	return stack
 }
 
-// bootDevice returns the Ethernet card from which the node boots, or nil. Warewulf recognizes a node by a MAC address, so a card
-// with one has priority. Then the primary device counts, and then the order of the names.
-func bootDevice(devices []*netdev) (boot *netdev) {
-	best := -1
+// bootDevice returns the Ethernet card from which the node boots, or nil. Of equal cards, the first name counts.
+func (w *warewulf) bootDevice(devices []*netdev) (boot *netdev) {
+	var best []int
 	for _, d := range devices {
-		stack := d.stack(devices)
-		rank := 0
-		if slices.ContainsFunc(stack, func(d *netdev) bool { return d.hwaddr.text != "" }) {
-			rank += 8
-		}
-		if slices.ContainsFunc(stack, func(d *netdev) bool { return d.primary.text != "" }) {
-			rank += 4
-		}
-		if slices.ContainsFunc(stack, func(d *netdev) bool { return len(d.addresses) > 0 }) {
-			rank += 2
-		}
-		if d.hwaddr.text != "" {
-			rank++
-		}
-		if d.kind() == inventory.TypeEthernet && rank > best {
+		signs := w.bootSigns(d, d.stack(devices))
+		if d.kind() == inventory.TypeEthernet && slices.Compare(signs, best) > 0 {
 			boot = d
-			best = rank
+			best = signs
 		}
 	}
 	return boot
+}
+
+// bootSigns returns the signs that a node boots from a card, the surest first. Warewulf has no setting for this: it answers
+// each known MAC address in its own network.
+func (w *warewulf) bootSigns(card *netdev, stack []*netdev) []int {
+	has := func(applies func(*netdev) bool) int { return oneIf(slices.ContainsFunc(stack, applies)) }
+	return []int{
+		has(func(d *netdev) bool { return d.reaches(w.hosts[oldServer]) }),
+		has(func(d *netdev) bool { return d.hwaddr.text != "" }),
+		has(func(d *netdev) bool { return slices.ContainsFunc(w.heads, d.reaches) }),
+		has(func(d *netdev) bool { return len(d.addresses) > 0 }),
+		has(func(d *netdev) bool { return d.network == "default" }),
+		has(func(d *netdev) bool { return slices.ContainsFunc(d.addresses, address.IsPrivate) }),
+		w.usage[card.network],
+		has(func(d *netdev) bool { return d.primary.text != "" }),
+		oneIf(card.hwaddr.text != ""),
+	}
 }
 
 // bootFrom makes a card the boot interface.
@@ -131,7 +139,7 @@ func (w *warewulf) bootFrom(n *node, boot *netdev, devices []*netdev) {
 	n.mac = w.parseMAC(hwaddr)
 	hwaddr.use()
 	if hwaddr != boot.hwaddr {
-		w.drop(n.name, hwaddr, "the file does not say which card has this address. Luna assumes "+boot.name+", and calls it BOOTIF")
+		w.alert(n.name, hwaddr, "the file does not say which card has this address. Luna assumes "+boot.name+", and calls it BOOTIF")
 	}
 	isBootBond := func(upper *netdev) bool { return upper.kind() == inventory.TypeBond && slices.Contains(stack, upper) }
 	for _, d := range devices {
@@ -142,10 +150,10 @@ func (w *warewulf) bootFrom(n *node, boot *netdev, devices []*netdev) {
 		if slices.Contains(stack, d) && d.kind() != inventory.TypeVLAN {
 			d.primary.use()
 		} else {
-			w.drop(n.name, d.primary, "the node boots from "+boot.name+", so its name resolves to the address of this card, whose gateway has priority")
+			w.drop(n.name, d.primary, "the node boots from "+boot.name+", so its name resolves to the address of this card")
 		}
 	}
-	w.drop(n.name, boot.device, "Luna calls the boot interface BOOTIF, and does not rename the card")
+	w.drop(n.name, boot.device, noNeed)
 	boot.network = "cluster"
 	setBootLink(n.links, boot.link)
 }
@@ -230,7 +238,7 @@ func (w *warewulf) networkTag(d *netdev, tag string) {
 	case tag == "DNSSEARCH":
 		d.addresses[0].search = v
 	default:
-		d.addresses[0].nameservers = append(d.addresses[0].nameservers, v)
+		d.addresses[0].nameservers = append(d.addresses[0].nameservers, v.words(" ,;")...)
 	}
 }
 

@@ -161,7 +161,11 @@ func (r *yamlReader) flatten(n *yaml.Node, parent []string, what string, add fun
 		for _, item := range items {
 			// A value with further levels has no text, so it can only be dropped.
 			if item = resolved(item); r.spend(item) && item.Tag != "!!null" && item.Value+item.Tag != "!!str" && (item.Kind == yaml.ScalarNode || len(item.Content) > 0) {
-				e.values = append(e.values, value{text: item.Value, key: label, line: key.Line})
+				text := item.Value
+				if label == "resources.fstab" {
+					text = fstabLine(item)
+				}
+				e.values = append(e.values, value{text: text, key: label, line: key.Line})
 				r.mentionInside(item, label)
 			}
 		}
@@ -207,7 +211,7 @@ func (f nodeFields) list(path ...string) (values []value) {
 	key := strings.Join(path, sep)
 	for _, v := range f.fields[key].values {
 		if v.text == "" {
-			f.ledger.drop(f.node, v, "an element is not text, so it has no effect on the node")
+			f.ledger.drop(f.node, v, "Luna cannot read an element, so the node does not get it")
 			continue
 		}
 		values = append(values, f.ledger.track(f.node, v))
@@ -269,7 +273,11 @@ func (f nodeFields) dropRest(reasons map[string]string, fallback string) {
 	for key, e := range f.fields {
 		section, _, _ := strings.Cut(key, sep)
 		for _, v := range e.values {
-			f.ledger.drop(f.node, v, cmp.Or(reasons[strings.ReplaceAll(key, sep, ".")], reasons[section], fallback))
+			reason := cmp.Or(reasons[strings.ReplaceAll(key, sep, ".")], reasons[section], fallback)
+			if stock, known := stockValues[v.key]; known && v.text == stock {
+				reason = noNeed
+			}
+			f.ledger.drop(f.node, v, reason)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
@@ -15,18 +16,26 @@ import (
 // xcat reads the output of lsdef -z.
 type xcat struct {
 	*site
-	objects  map[string]map[string]*stanza // by type and name
-	members  map[string][]value            // the groups that list a node as a member, by node
-	images   map[string]xcatImage
-	prefixes map[string]netip.Prefix // by the name of the network
-	bmcs     map[string]bool         // the node objects that are the BMC of a node
+	objects     map[string]map[string]*stanza // by type and name
+	members     map[string][]value            // the groups that list a node as a member, by node
+	images      map[string]xcatImage
+	prefixes    map[string]netip.Prefix // by the name of the network
+	bmcs        map[string]bool         // the node objects that are the BMC of a node
+	timeZone    value
+	timeServers []value // of the nodes whose network has none
 }
+
+// xcatMaster is the keyword for the management node.
+const xcatMaster = "<xcatmaster>"
 
 // xcatImage has the attributes of an osimage that apply to each of its nodes.
 type xcatImage struct{ options, method value }
 
 func readXCAT(s *site, text string) {
-	x := &xcat{s, map[string]map[string]*stanza{}, map[string][]value{}, map[string]xcatImage{}, map[string]netip.Prefix{}, map[string]bool{}}
+	x := &xcat{
+		site: s, objects: map[string]map[string]*stanza{}, members: map[string][]value{}, images: map[string]xcatImage{},
+		prefixes: map[string]netip.Prefix{}, bmcs: map[string]bool{},
+	}
 	all := readStanzas(s, text)
 	for _, o := range all {
 		if x.objects[o.kind] == nil {
@@ -36,7 +45,7 @@ func readXCAT(s *site, text string) {
 	}
 	for _, o := range all {
 		switch o.kind {
-		case "node":
+		case "node", "route":
 		case "group":
 			x.group(o)
 		case "network":
@@ -44,8 +53,7 @@ func readXCAT(s *site, text string) {
 		case "osimage":
 			x.osimage(o)
 		case "site":
-			s.domain = o.take("domain").ifUnused("no node gets this domain, because its name or its network has one")
-			o.dropRest()
+			x.settings(o)
 		default:
 			o.dropAll("Luna has no such objects, so the object has no effect on nodes")
 		}
@@ -64,6 +72,9 @@ func readXCAT(s *site, text string) {
 	for _, o := range all {
 		o.dropRest()
 	}
+	for _, o := range x.objects["route"] {
+		o.dropAll(noNeed) // each node has the routes that it names, or a loss
+	}
 	for name, o := range x.objects["group"] {
 		if !used[name] {
 			o.dropAll("no node of the file is in the group")
@@ -76,6 +87,24 @@ func readXCAT(s *site, text string) {
 			o.dropRest()
 		}
 	}
+}
+
+// settings reads the table site.
+func (x *xcat) settings(o *stanza) {
+	x.domain = o.take("domain").ifUnused("no node gets this domain, because its name or its network has one")
+	x.forwarders = slices.Concat(o.take("forwarders").words(", "), o.take("nameservers").words(", "))
+	x.timeServers = o.take("ntpservers").ifUnused(replaced).words(", ")
+	x.timeZone = o.take("timezone")
+	master := o.take("master").ifUnused(noServer).text
+	ip := master
+	if object := x.objects["node"][master]; object != nil {
+		ip = object.attributes["ip"].text
+	}
+	if a, err := netip.ParseAddr(ip); err == nil {
+		x.hosts[xcatMaster] = a
+		x.hosts[master] = a
+	}
+	o.dropRest()
 }
 
 func (x *xcat) group(o *stanza) {
@@ -179,11 +208,44 @@ func (x *xcat) node(o *stanza) {
 			n.tags = append(n.tags, g)
 		}
 	}
+	x.position(n, o)
 	n.options = x.kernelOptions(n, o)
 	splitNICs(o)
 	x.bmc(n, o)
 	x.links(n, o)
+	x.routes(n, o)
+	x.clock(n, o)
 	x.nodes = append(x.nodes, n)
+}
+
+// position converts the rack to the tag that guides the relay, and the unit and the serial number to variables.
+func (x *xcat) position(n *node, o *stanza) {
+	if rack := o.take("rack"); input.RackTag(rack.text) != "" {
+		n.tags = append(n.tags, rack.withText(input.RackTag(rack.text)))
+	}
+	n.vars = map[string]value{}
+	for _, name := range []string{"unit", "serial"} {
+		if v := o.take(name); v.text != "" {
+			v.line = n.ownFrom // it never goes to the group
+			n.vars[name] = v
+		}
+	}
+}
+
+// clock gives a node its time zone, and the time servers of the site unless it or its network has others.
+func (x *xcat) clock(n *node, o *stanza) {
+	n.timeZone = x.timeZone
+	n.timeServers = o.take("ntpserver").words(", ")
+	boot := n.links[indexOf(n.links, inventory.BootIF)]
+	hasServers := func(net *network) bool {
+		return net.timeServers != nil && len(boot.addresses) > 0 && net.Prefix.Contains(boot.addresses[0].Addr)
+	}
+	if n.timeServers == nil && !slices.ContainsFunc(x.networks, hasServers) {
+		for _, v := range x.timeServers {
+			v.use()
+			n.timeServers = append(n.timeServers, x.track(n.name, v))
+		}
+	}
 }
 
 func (x *xcat) device(o *stanza, isSwitch bool) {
@@ -221,7 +283,7 @@ func (x *xcat) image(n *node, o *stanza) {
 		method.use()
 	case "install", "sysclone":
 		n.storage.rootOnDisk = true
-		x.drop(n.name, method, "a new group gets root=disk, but the installer stops at the system that xCAT has installed. "+
+		x.alert(n.name, method, "a new group gets root=disk, but the installer stops at the system that xCAT has installed. "+
 			"luna node set localboot=yes boots this system. To replace it, select the disk in the field disks, and run luna node reinstall --wipe")
 	case "statelite":
 		x.drop(n.name, method, "the node becomes diskless without persistent files, and loses its changes at each boot")
@@ -330,5 +392,5 @@ func (x *xcat) bmc(n *node, o *stanza) {
 		useAll(slices.DeleteFunc(candidates, func(other value) bool { return other.text != v.text })...)
 		return
 	}
-	x.drop(n.name, host, "the file has no address for this host name, so Luna cannot reach the BMC")
+	x.alert(n.name, host, "the file has no address for this host name, so Luna cannot reach the BMC")
 }

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -63,7 +64,7 @@ func (x *xcat) cardBelow(n *node, links []*link, l *link) *link {
 	for depth := 0; len(l.settings.Members) > 0 && depth < len(links); depth++ {
 		first := l.settings.Members[0]
 		if len(l.settings.Members) > 1 {
-			x.drop(n.name, card, "the file does not say which member of "+l.name+" has the MAC address. Luna assumes "+first+": installnic selects a different member")
+			x.alert(n.name, card, "the file does not say which member of "+l.name+" has the MAC address. Luna assumes "+first+": installnic selects a different member")
 		}
 		l = links[indexOf(links, first)]
 	}
@@ -195,6 +196,8 @@ func (x *xcat) extraParams(o *stanza, l *link) {
 		switch key, text, _ := strings.Cut(param, "="); {
 		case strings.EqualFold(key, "MTU"):
 			l.mtu = v.withText(text)
+		case key == "GATEWAY" && len(l.addresses) > 0:
+			l.addresses[0].gateway = v.withText(text)
 		case l.kind() == inventory.TypeBond && slices.Contains(inventory.LinkOptions[inventory.TypeBond], key):
 			v.use()
 			options = append(options, param)
@@ -209,4 +212,29 @@ func (x *xcat) extraParams(o *stanza, l *link) {
 		return hasKey("mode") || hasKey(key)
 	})
 	l.settings.Options = strings.Join(append(defaults, options...), " ")
+}
+
+// routes gives each route of a node to the interface that reaches its gateway.
+func (x *xcat) routes(n *node, o *stanza) {
+	for _, name := range o.take("routenames").words(", ") {
+		route := cmp.Or(x.objects["route"][name.text], &stanza{}).attributes
+		gateway, _ := netip.ParseAddr(route["gateway"].text)
+		base, _ := netip.ParseAddr(strings.Replace(route["net"].text, "default", "0.0.0.0", 1))
+		bits, hasMask := maskBits(route["mask"].text)
+		isComplete := gateway.Is4() && base.Is4() && bits <= 32 && (hasMask || base.IsUnspecified())
+		at := slices.IndexFunc(n.links, func(l *link) bool { return l.name != inventory.BMC && x.shareNetwork(l, gateway) })
+		if !isComplete || at < 0 {
+			x.alert(n.name, name, fmt.Sprintf("the node lacks the route '%.60s', which needs an IPv4 gateway in one of its networks: append the output of lsdef -t route -z", name.text))
+			continue
+		}
+		name.use()
+		n.links[at].settings.Routes = append(n.links[at].settings.Routes, fmt.Sprint(netip.PrefixFrom(base, bits).Masked(), "=", gateway))
+	}
+}
+
+// shareNetwork reports whether a declared network has the address and one of the interface.
+func (x *xcat) shareNetwork(l *link, other netip.Addr) bool {
+	return slices.ContainsFunc(x.networks, func(n *network) bool {
+		return n.Prefix.Contains(other) && slices.ContainsFunc(l.addresses, func(a address) bool { return n.Prefix.Contains(a.Addr) })
+	})
 }
