@@ -128,7 +128,7 @@ var mayImport = map[string][]string{
 	"internal/node/reserved":      {"internal/settings/erasure", "boot", "inventory"},
 	"internal/node/boothistory":   {"internal/install/plan", "inventory"},
 	"internal/settings/render":    {"dns", "internal/install/plan", "internal/text/textfile", "inventory"},
-	"internal/settings/faults":    {"boot", "boot/dhcp", "dns", "internal/settings/bootpath", "internal/install/plan", "internal/install/netconf", "internal/settings/render", "internal/text/textfile", "inventory"},
+	"internal/settings/faults":    {"internal/image/imagecheck", "boot", "boot/dhcp", "dns", "internal/settings/bootpath", "internal/install/plan", "internal/install/netconf", "internal/settings/render", "internal/text/textfile", "inventory"},
 	"internal/install/netconf":    {"internal/install/plan"},
 	"internal/formats/oldclient":  {"inventory"},
 	"internal/settings/present":   {"inventory"},

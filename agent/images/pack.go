@@ -113,7 +113,7 @@ func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progre
 	k, err := checks.Kernel(o.Name, o.Path, o.KernVer)
 	return &packer{
 		Images: i, start: inv, osimage: o, kernel: initrd.Kernel(k), progress: progress,
-		hasKeys: hasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
+		hasKeys: faults.HasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
 		storesSigned: inv.Format() >= inventory.FormatSignedBoot, chain: bootpath.ChainOfImage(inv, o.ID),
 		groups: slices.DeleteFunc(slices.Collect(inv.Groups()), func(g *inventory.Group) bool { return g.OSImage != o.ID }),
 	}, err

@@ -10,6 +10,7 @@ import (
 	"github.com/clustervision/luna/internal/install/netconf"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 var (
@@ -55,7 +56,7 @@ func rows(text string) (all [][4]string) {
 // foreignDisks finds the disks for which nodes would wait. An ARRAY line in mdadm.conf makes no node wait.
 func (c checker) foreignDisks() (warnings []string) {
 	report := func(name, effect string, inGroup func(g Group, text string) []string) {
-		text := c.tree.read(name)
+		text := c.read(name)
 		var found []string
 		for _, g := range c.groups() {
 			if !slices.Contains(g.Files, name) {
@@ -64,7 +65,7 @@ func (c checker) foreignDisks() (warnings []string) {
 		}
 		if found = slices.Compact(slices.Sorted(slices.Values(found))); found != nil {
 			warnings = append(warnings, fmt.Sprintf("%s needs disks that Luna does not create (%s), so %s: "+
-				"remove these entries from %s, or add the option nofail", name, listed(found), effect, c.onHead(name)))
+				"remove these entries from %s, or add the option nofail", name, c.quote(plural.List(found)), effect, c.onHead(name)))
 		}
 	}
 	report(bootfiles.Fstab, "nodes wait for them, and a missing file system stops the boot in emergency mode", Group.foreignMounts)
@@ -98,13 +99,14 @@ func (g Group) foreignEncrypted(text string) (found []string) {
 }
 
 func (c checker) foreignUnits() (warnings []string) {
-	for _, name := range append(c.tree.files("/etc/systemd/system/*.mount"), c.tree.files("/etc/systemd/system/*.swap")...) {
+	for _, name := range c.files("/etc/systemd/system/*.mount", "/etc/systemd/system/*.swap") {
 		text := c.settingsIn(name)
 		source := setting(text, "What")
-		isNeeded := !optionalDisk.MatchString(setting(text, "Options")) && c.tree.unitIs(netconf.Enabled, path.Base(name))
+		isEnabled := func(t tree) bool { return t.unitIs(netconf.Enabled, path.Base(name)) }
+		isNeeded := !optionalDisk.MatchString(setting(text, "Options")) && c.assumes(isEnabled)
 		if isNeeded && slices.ContainsFunc(c.groups(), func(g Group) bool { return g.lacksDisk(source) }) {
-			warnings = append(warnings, fmt.Sprintf("%s needs the disk %s, which Luna does not create, so nodes wait for it at each boot: "+
-				"run systemctl disable %s in the image", name, source, path.Base(name)))
+			warnings = append(warnings, fmt.Sprintf("%s needs the disk %s, which Luna does not create, so nodes wait for it at each boot: %s",
+				name, c.quote(source), c.removal("run systemctl disable "+path.Base(name)+" in the image")))
 		}
 	}
 	return warnings
@@ -117,14 +119,17 @@ func (c checker) swapFiles() (warnings []string) {
 		if row[2] != "swap" || diskSource.MatchString(name) || optionalDisk.MatchString(row[3]) {
 			continue
 		}
-		_, file := c.tree.find(name)
+		exists := c.assumes(func(t tree) bool {
+			_, file := t.find(name)
+			return file != nil
+		})
 		fails := func(g Group) bool {
 			onDisk := g.Root == plan.RootDisk || g.Root == plan.RootScript
-			return !strings.Contains(g.Scripts, name) && (file == nil || !onDisk)
+			return !strings.Contains(g.Scripts, name) && (!exists || !onDisk)
 		}
 		if slices.ContainsFunc(c.groups(), fails) {
 			warnings = append(warnings, fmt.Sprintf("/etc/fstab has the swap file %s, which nodes do not have on a disk, so its unit fails: "+
-				"remove the entry from %s, and delete the file", name, c.onHead(bootfiles.Fstab)))
+				"remove the entry from %s, and delete the file", c.quote(name), c.onHead(bootfiles.Fstab)))
 		}
 	}
 	return warnings

@@ -81,15 +81,13 @@ func (f profileFormat) competes(name, text string) bool {
 
 func (c checker) foreignProfiles() (warnings []string) {
 	for _, f := range profileFormats {
-		if !f.isRead(c.tree) {
+		if !c.assumes(f.isRead) {
 			continue
 		}
-		for _, pattern := range f.patterns {
-			for _, name := range c.tree.files(pattern) {
-				if f.competes(name, c.settingsIn(name)) {
-					warnings = append(warnings, fmt.Sprintf("%s configures the network beside Luna, so nodes may get a wrong address or route, or none: "+
-						"remove these settings from %s, and set the interfaces in the group", name, c.onHead(name)))
-				}
+		for _, name := range c.files(f.patterns...) {
+			if f.competes(name, c.settingsIn(name)) {
+				warnings = append(warnings, fmt.Sprintf("%s configures the network beside Luna, so nodes may get a wrong address or route, or none: "+
+					"remove these settings from %s, and set the interfaces in the group", name, c.onHead(name)))
 			}
 		}
 	}
@@ -109,10 +107,10 @@ var cardRules = []struct {
 
 func (c checker) foreignCards() (warnings []string) {
 	for _, r := range cardRules {
-		for _, name := range c.tree.files(r.pattern) {
+		for _, name := range c.files(r.pattern) {
 			if r.rule.MatchString(c.settingsIn(name)) {
 				warnings = append(warnings, fmt.Sprintf("%s has rules for the network cards of one machine, so the interfaces of nodes may not have the names "+
-					"and MAC addresses of the inventory: rm %s", name, c.onHead(name)))
+					"and MAC addresses of the inventory: %s", name, c.removal("rm "+c.onHead(name))))
 			}
 		}
 	}
@@ -148,16 +146,14 @@ var harmfulLines = []struct {
 func (c checker) managerSettings() (warnings []string) {
 	for _, h := range harmfulLines {
 		isIntended := h.effect == noNameServers && c.isManaged(resolvConf)
-		if isIntended || !h.isRead(c.tree) {
+		if isIntended || !c.assumes(h.isRead) {
 			continue
 		}
-		harmful := regexp.MustCompile(`(?m)^\s*(` + h.line + `)\s*$`)
-		for _, pattern := range h.patterns {
-			for _, name := range c.tree.files(pattern) {
-				line := strings.Join(strings.Fields(harmful.FindString(c.settingsIn(name))), " ")
-				if line != "" && !c.isHidden(name) {
-					warnings = append(warnings, fmt.Sprintf("%s has %s, so %s: remove the setting from %s", name, line, h.effect, c.onHead(name)))
-				}
+		for _, name := range c.files(h.patterns...) {
+			harmful := regexp.MustCompile(`(?m)^\s*(` + h.line + `)\s*$`)
+			line := strings.Join(strings.Fields(harmful.FindString(c.settingsIn(name))), " ")
+			if line != "" && !c.isHidden(name) {
+				warnings = append(warnings, fmt.Sprintf("%s has %s, so %s: remove the setting from %s", name, c.quote(line), h.effect, c.onHead(name)))
 			}
 		}
 	}

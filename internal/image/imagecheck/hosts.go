@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 // hostsFile finds the entries that hide a name of the cluster, such as `127.0.1.1 node001` in a tree from this node.
@@ -38,7 +40,7 @@ func (c checker) hostsFile() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("%s has other addresses than Luna (%s), so nodes do not reach these machines by name: remove the entries from %s",
-		name, listed(found), c.onHead(name))}
+		name, c.quote(plural.List(found)), c.onHead(name))}
 }
 
 // hides reports whether an entry replaces the addresses that the cluster has for a host. With an entry of either family, the

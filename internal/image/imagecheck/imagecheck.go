@@ -66,6 +66,7 @@ type checker struct {
 	Image
 	tree     tree
 	packages packages
+	managed  *Managed // the only file that the checks of leftovers see, in place of the tree
 }
 
 // option returns the last value of a kernel option, or "".

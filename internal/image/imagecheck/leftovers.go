@@ -5,7 +5,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/clustervision/luna/internal/install/netconf"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
@@ -22,7 +21,28 @@ type Group struct {
 // leftovers finds the files that would defeat the settings of a node. They usually come from the machine on which the tree
 // was made. The installer itself replaces the host name, the machine-id, the SSH host keys, the storage names and the time servers.
 func (c checker) leftovers() []string {
-	return slices.Concat(c.foreignDisks(), c.foreignProfiles(), c.foreignCards(), c.managerSettings(), c.resolverLink(), c.hostsFile(), c.cloudInit(), c.sshSettings(), c.blockedKeys())
+	var warnings []string
+	for _, r := range fileRules {
+		warnings = append(warnings, r.find(c)...)
+	}
+	return slices.Concat(warnings, c.resolverLink(), c.cloudInit())
+}
+
+// fileRules judge the texts of files, in a tree and in managed files. The last two fields matter only for managed files.
+var fileRules = []struct {
+	find           func(checker) []string
+	fitsOneMachine bool // the finding can be right for a single node
+	mayBeIntended  bool
+}{
+	{find: checker.foreignDisks, fitsOneMachine: true},
+	{find: checker.foreignProfiles, fitsOneMachine: true, mayBeIntended: true},
+	{find: checker.foreignCards, fitsOneMachine: true},
+	{find: checker.managerSettings, mayBeIntended: true},
+	{find: checker.hostsFile, fitsOneMachine: true},
+	{find: checker.sshSettings, mayBeIntended: true},
+	{find: checker.blockedKeys},
+	{find: checker.sharedIdentity, fitsOneMachine: true},
+	{find: checker.sharedHostKeys, fitsOneMachine: true, mayBeIntended: true},
 }
 
 func (c checker) groups() []Group {
@@ -44,7 +64,7 @@ func (c checker) settingsIn(name string) string {
 	if c.isManaged(name) {
 		return ""
 	}
-	return comment.ReplaceAllString(c.tree.read(name), "")
+	return comment.ReplaceAllString(c.read(name), "")
 }
 
 // files returns the regular files that match a pattern with wildcards in its last element.
@@ -56,8 +76,13 @@ func (t tree) files(pattern string) []string {
 	})
 }
 
-// onHead returns the path of a file for a command on this machine.
-func (c checker) onHead(name string) string { return filepath.Join(c.Tree, name) }
+// onHead tells where a person can change a file.
+func (c checker) onHead(name string) string {
+	if c.managed != nil {
+		return "the file with `luna file edit " + c.managed.Name + "`"
+	}
+	return filepath.Join(c.Tree, name)
+}
 
 // cloudInit cannot know whether a node offers a data source. Installers and cloud images often configure one in the tree.
 func (c checker) cloudInit() []string {
@@ -81,14 +106,4 @@ func (c checker) blockedKeys() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("cloud-init has blocked keys in %s, so root cannot log in with them, even if an account of Luna has them: remove the lines with command= from %s", name, c.onHead(name))}
-}
-
-// listed joins the first items of a list.
-func listed(items []string) string {
-	const named = 10
-	list := strings.Join(items[:min(len(items), named)], ", ")
-	if more := len(items) - named; more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
-	return list
 }

@@ -40,15 +40,12 @@ func (c checker) lvmDevices() (warnings []string) {
 		effect  = " restricts LVM to the disks of another machine, so nodes do not find the volumes that the scripts create: "
 	)
 	usesLVM := slices.ContainsFunc(c.groups(), func(g Group) bool { return strings.Contains(g.Scripts, "vgcreate") })
-	if !usesLVM {
-		return nil
-	}
-	if strings.Contains(c.settingsIn(devices), "PVID=") {
-		warnings = append(warnings, devices+effect+"rm "+c.onHead(devices))
+	if strings.Contains(c.settingsIn(devices), "PVID=") && usesLVM {
+		warnings = append(warnings, devices+effect+c.removal("rm "+c.onHead(devices)))
 	}
 	for _, name := range []string{"/etc/lvm/lvm.conf", "/etc/lvm/lvmlocal.conf"} {
 		for _, filter := range lvmFilter.FindAllStringSubmatch(c.settingsIn(name), -1) {
-			if isForOneMachine(filter[2]) {
+			if usesLVM && isForOneMachine(filter[2]) {
 				warnings = append(warnings, fmt.Sprintf("%s%sremove the setting %s from %s", name, effect, filter[1], c.onHead(name)))
 			}
 		}

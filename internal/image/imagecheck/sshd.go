@@ -95,11 +95,14 @@ var keyFileRule = sshdRule{"AuthorizedKeysFile", false, not(some(`(%h/|~/|/root/
 
 // sshSettings does not judge a keyword that a Match block sets, because the block may admit the heads.
 func (c checker) sshSettings() (warnings []string) {
-	main := "/etc/ssh/sshd_config"
-	if _, info := c.tree.find(main); info == nil {
-		main = "/usr/etc/ssh/sshd_config" // SUSE
+	mains := c.files("/etc/ssh/sshd_config", "/usr/etc/ssh/sshd_config") // the second is that of SUSE
+	if c.managed != nil {
+		mains = append(mains, c.files("/etc/ssh/sshd_config.d/*.conf")...)
 	}
-	all := c.sshdLines(main, 0, false)
+	if mains == nil {
+		return nil
+	}
+	all := c.sshdLines(mains[0], 0, false)
 	rules := slices.Concat(sshdRules, []sshdRule{c.groupRule()})
 	if c.HasKeys {
 		rules = append(rules, keyFileRule)
@@ -117,7 +120,7 @@ func (c checker) sshSettings() (warnings []string) {
 			values = append(values, l.values...)
 		}
 		if file := lines[0].file; rule.defeats(values) {
-			warnings = append(warnings, fmt.Sprintf("%s has %s %s, so %s: correct the setting in %s", file, rule.keyword, strings.Join(values, " "), rule.effect, c.onHead(file)))
+			warnings = append(warnings, fmt.Sprintf("%s has %s %s, so %s: correct the setting in %s", file, rule.keyword, c.quote(strings.Join(values, " ")), rule.effect, c.onHead(file)))
 		}
 	}
 	return warnings

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/internal/image/kmod"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 var moduleFile = lazyregexp.New(`\.ko(\.gz|\.xz|\.zst)?$`)
@@ -32,7 +33,7 @@ func (c checker) vendorModules() string {
 	if len(missing) == 0 {
 		return ""
 	}
-	list := listed(slices.Sorted(maps.Keys(missing)))
+	list := plural.List(slices.Sorted(maps.Keys(missing)))
 	others := strings.Join(slices.Sorted(maps.Keys(kernels)), " or ")
 	return fmt.Sprintf("the vendor modules %s exist for the kernel %s, but not for %[3]s, so nodes will run without them: "+
 		"install the modules for %[3]s in the image (dkms autoinstall -k %[3]s), or change the kernver of the osimage", list, others, c.KernelVersion)

@@ -35,6 +35,7 @@ var rules = []rule{
 	{"mac addresses", ofMACs},
 	{"templates", ofTemplates},
 	{"files of tags", ofTags},
+	{"leftovers in files", ofLeftovers},
 	{"accounts", ofAccounts},
 	{"password hashes", ofHashes},
 	{"secrets", ofSecrets},

@@ -26,6 +26,13 @@ type Unchecked struct {
 	Example string // a node for which the first file was not rendered
 }
 
+// NewForCheck returns a Renderer with a time limit for which a command can wait.
+func NewForCheck(inv *inventory.Inventory) *Renderer {
+	r := New(inv)
+	r.limit = maxCheckSeconds * time.Second
+	return r
+}
+
 // Check returns the first fault of each file. Check parses the given files, and renders the files of the given nodes. After
 // maxCheckSeconds, a template is rendered only for its first node.
 func Check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter.Seq[*inventory.Node]) ([]Fault, Unchecked) {
@@ -36,8 +43,7 @@ func check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter
 	if inv.Count("file") == 0 {
 		return nil, left
 	}
-	r := New(inv)
-	r.limit = maxCheckSeconds * time.Second
+	r := NewForCheck(inv)
 	failed := map[*inventory.File]bool{}
 	sizes := map[*inventory.File]int{}
 	fail := func(f *inventory.File, err error, malformed bool) {

@@ -163,15 +163,8 @@ func Needed(inv *inventory.Inventory, n *inventory.Node) bool {
 // FilesOf returns the files of a node, sorted by path. For each path, the first of these files counts: the file of the
 // node, of a tag in alphabetical order, of the group, and of all nodes.
 func FilesOf(inv *inventory.Inventory, n *inventory.Node) []*inventory.File {
-	scopes := []string{n.Name}
-	for _, tag := range n.Tags {
-		scopes = append(scopes, "@"+tag)
-	}
-	if g, ok := inv.GroupByID(n.Group); ok {
-		scopes = append(scopes, "%"+g.Name)
-	}
 	byPath := map[string]*inventory.File{}
-	for _, scope := range append(scopes, "") {
+	for _, scope := range scopesOf(inv, n) {
 		for f := range inv.FilesIn(scope) {
 			if _, path := inventory.SplitFileName(f.Name); byPath[path] == nil {
 				byPath[path] = f
@@ -183,6 +176,40 @@ func FilesOf(inv *inventory.Inventory, n *inventory.Node) []*inventory.File {
 		files = append(files, byPath[path])
 	}
 	return files
+}
+
+// Gets reports whether f is among the FilesOf a node.
+func Gets(inv *inventory.Inventory, n *inventory.Node, f *inventory.File) bool {
+	_, path := inventory.SplitFileName(f.Name)
+	for _, scope := range scopesOf(inv, n) {
+		if first, exists := inv.File(inventory.FileName(scope, path)); exists {
+			return first.ID == f.ID
+		}
+	}
+	return false
+}
+
+// NodesByScope returns the nodes in each scope that a file can have.
+func NodesByScope(inv *inventory.Inventory) map[string][]*inventory.Node {
+	all := map[string][]*inventory.Node{}
+	for n := range inv.Nodes() {
+		for _, scope := range scopesOf(inv, n) {
+			all[scope] = append(all[scope], n)
+		}
+	}
+	return all
+}
+
+// scopesOf returns the scopes of a node's files, the most specific first.
+func scopesOf(inv *inventory.Inventory, n *inventory.Node) []string {
+	scopes := []string{n.Name}
+	for _, tag := range n.Tags {
+		scopes = append(scopes, "@"+tag)
+	}
+	if g, ok := inv.GroupByID(n.Group); ok {
+		scopes = append(scopes, "%"+g.Name)
+	}
+	return append(scopes, "")
 }
 
 func text(s *string) string {

@@ -1,7 +1,10 @@
 // Package plural makes the words of a message agree with a number.
 package plural
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // Form returns one for the number 1, and many for any other number.
 func Form(n int, one, many string) string {
@@ -13,3 +16,13 @@ func Form(n int, one, many string) string {
 
 // Count returns a number with its words, such as "1 node" or "2 addresses are".
 func Count(n int, one, many string) string { return strconv.Itoa(n) + " " + Form(n, one, many) }
+
+// List joins the first items of a list, and counts the others.
+func List(items []string) string {
+	const named = 10
+	list := strings.Join(items[:min(len(items), named)], ", ")
+	if more := len(items) - named; more > 0 {
+		list += " and " + strconv.Itoa(more) + " more"
+	}
+	return list
+}

@@ -1,0 +1,110 @@
+package imagecheck
+
+import (
+	"fmt"
+	"net/netip"
+	"os"
+	"path"
+	"slices"
+	"strings"
+)
+
+// Managed is a file that nodes get in addition to their image.
+type Managed struct {
+	Name, Path string // the name includes the scope
+	Text       string
+	IsSecret   bool // no finding quotes the text
+	ForOneNode bool
+
+	wasRead bool
+}
+
+// CheckManaged applies the rules for the leftovers in a tree to a managed file. It ignores the tree of the image.
+func CheckManaged(image Image, file Managed) (problems, advice []string) {
+	c := checkerOf(image, &file)
+	for _, r := range fileRules {
+		switch {
+		case r.fitsOneMachine && file.ForOneNode:
+		case r.mayBeIntended:
+			advice = append(advice, r.find(c)...)
+		default:
+			problems = append(problems, r.find(c)...)
+		}
+	}
+	return problems, advice
+}
+
+// Examines reports whether a rule reads the managed files with a path.
+func Examines(name string) bool {
+	c := checkerOf(Image{Resolve: func(string) []netip.Addr { return nil }}, &Managed{Path: name})
+	for _, r := range fileRules {
+		r.find(c)
+	}
+	return c.managed.wasRead
+}
+
+func checkerOf(image Image, file *Managed) checker {
+	const empty = tree(os.DevNull)
+	return checker{Image: image, tree: empty, managed: file}
+}
+
+func (c checker) read(name string) string {
+	switch {
+	case c.managed == nil:
+		return c.tree.read(name)
+	case name != c.managed.Path:
+		return ""
+	}
+	c.managed.wasRead = true
+	return c.managed.Text
+}
+
+// files returns the files that match one of the patterns.
+func (c checker) files(patterns ...string) (names []string) {
+	for _, pattern := range patterns {
+		if c.managed == nil {
+			names = append(names, c.tree.files(pattern)...)
+		} else if matches, _ := path.Match(pattern, c.managed.Path); matches { // a wrong pattern matches nothing
+			return []string{c.managed.Path}
+		}
+	}
+	return names
+}
+
+// assumes reports whether the tree has a property. A managed file is presumably there for a program that reads it.
+func (c checker) assumes(property func(tree) bool) bool { return c.managed != nil || property(c.tree) }
+
+// quote returns a part of a file for a finding.
+func (c checker) quote(part string) string {
+	if c.managed != nil && c.managed.IsSecret {
+		return "<secret>"
+	}
+	return part
+}
+
+// removal returns the command that takes a file from the nodes.
+func (c checker) removal(inImage string) string {
+	if c.managed != nil {
+		return "luna file delete " + c.managed.Name
+	}
+	return inImage
+}
+
+func (c checker) sharedIdentity() []string {
+	return c.shared("/etc/hostname", "/etc/machine-id", "/var/lib/dbus/machine-id", "/etc/hostid", "/etc/iscsi/initiatorname.iscsi", "/etc/nvme/hostnqn", "/etc/nvme/hostid")
+}
+
+func (c checker) sharedHostKeys() []string { return c.shared("/etc/ssh/ssh_host_*_key") }
+
+// shared finds a managed file in place of one that the installer writes for each node. In a tree, such a file is harmless.
+func (c checker) shared(patterns ...string) (warnings []string) {
+	if c.managed == nil {
+		return nil
+	}
+	for _, name := range c.files(patterns...) {
+		if !slices.Contains([]string{"", "uninitialized"}, strings.TrimSpace(c.settingsIn(name))) {
+			warnings = append(warnings, fmt.Sprintf("%s identifies one machine, so its nodes get the same identity instead of their own: %s", name, c.removal("")))
+		}
+	}
+	return warnings
+}
