@@ -1,0 +1,94 @@
+package api
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/clustervision/luna/internal/settings/render"
+	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/inventory"
+)
+
+// lostFiles names the files that nodes lose with their group or a tag, and the templates that no longer list them.
+func lostFiles(before, after *inventory.Inventory) []string {
+	if before.Count("file") == 0 {
+		return nil
+	}
+	moved := render.Moved(before, after)
+	if len(moved) == 0 {
+		return nil
+	}
+	losers := map[string][]string{}
+	for _, n := range moved {
+		var names []string
+		for _, f := range render.Lost(before, after, n) {
+			names = append(names, f.Name)
+		}
+		if names != nil {
+			text := plural.Count(len(names), "file", "files") + " at the next sync or installation: " + plural.List(names)
+			losers[text] = append(losers[text], n.Name)
+		}
+	}
+	return append(aboutNodes(losers, "will lose"), aboutNodes(unlisted(before, after, moved), "will be missing from")...)
+}
+
+// unlisted returns the nodes that leave a selection in a template without entering another one, by the place of the selection.
+func unlisted(before, after *inventory.Inventory, moved []*inventory.Node) map[string][]string {
+	found := map[string][]string{}
+	r := render.New(after)
+	for f := range after.Files() {
+		left, entered := map[string]bool{}, map[string]bool{}
+		for _, selection := range r.Selections(f) {
+			was, is := selectedIn(before, selection), selectedIn(after, selection)
+			for _, n := range moved {
+				left[n.Name] = left[n.Name] || was[n.ID] && !is[n.ID]
+				entered[n.Name] = entered[n.Name] || !was[n.ID] && is[n.ID]
+			}
+		}
+		for name, hasLeft := range left {
+			if hasLeft && !entered[name] {
+				text := "a list in the template " + f.Name + ", which selects nodes by group or tag"
+				found[text] = append(found[text], name)
+			}
+		}
+	}
+	return found
+}
+
+func selectedIn(inv *inventory.Inventory, selection string) map[inventory.ID]bool {
+	names, _ := inventory.SelectPresent(inv, selection) // a wrong selection lists no node
+	selected := map[inventory.ID]bool{}
+	for _, name := range names {
+		if n, exists := inv.Node(name); exists {
+			selected[n.ID] = true
+		}
+	}
+	return selected
+}
+
+// aboutNodes returns a short sentence for each of the first texts, with its nodes as the subject.
+func aboutNodes(nodes map[string][]string, verb string) (sentences []string) {
+	const most = 5
+	var others []string
+	for i, text := range slices.Sorted(maps.Keys(nodes)) {
+		if i < most {
+			sentences = append(sentences, shortHostlist(nodes[text])+" "+verb+" "+text)
+		} else {
+			others = append(others, nodes[text]...)
+		}
+	}
+	if others != nil {
+		others = slices.Compact(slices.Sorted(slices.Values(others)))
+		sentences = append(sentences, shortHostlist(others)+" "+verb+" other files")
+	}
+	return sentences
+}
+
+func shortHostlist(names []string) string {
+	slices.SortFunc(names, inventory.Natural)
+	if list := inventory.CompressHostlist(names); len(list) <= maxSelection {
+		return list
+	}
+	return fmt.Sprintf("%s and %d more nodes", names[0], len(names)-1)
+}

@@ -1,0 +1,64 @@
+package render
+
+import (
+	"bytes"
+	"slices"
+	"text/template/parse"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// Moved returns the nodes whose group or tags differ in two inventories, as they are in the second.
+func Moved(before, after *inventory.Inventory) []*inventory.Node {
+	return slices.DeleteFunc(inventory.ChangedNodes(before, after), func(is *inventory.Node) bool {
+		was, existed := before.NodeByID(is.ID)
+		return !existed || was.Group == is.Group && slices.Equal(was.Tags, is.Tags)
+	})
+}
+
+// Lost returns the files that a moved node had from a former group or tag, unless it gets another file at the same path.
+func Lost(before, after *inventory.Inventory, is *inventory.Node) []*inventory.File {
+	was, _ := before.NodeByID(is.ID)
+	kept := map[string]bool{}
+	for _, f := range FilesOf(after, is) {
+		kept[planFile(f).Path] = true
+	}
+	unmoved := *was
+	unmoved.Tags = slices.DeleteFunc(slices.Clone(was.Tags), func(tag string) bool { return !slices.Contains(is.Tags, tag) })
+	if was.Group != is.Group {
+		unmoved.Group = 0
+	}
+	for _, f := range FilesOf(before, &unmoved) { // if one of these is gone, the command has deleted it
+		kept[planFile(f).Path] = true
+	}
+	return slices.DeleteFunc(FilesOf(before, was), func(f *inventory.File) bool { return kept[planFile(f).Path] })
+}
+
+// Selections returns the constant arguments of the function nodes in a template.
+func (r *Renderer) Selections(f *inventory.File) (all []string) {
+	content, _ := f.Bytes() // an invalid content selects nothing
+	if !f.Template || !bytes.Contains(content, []byte("nodes")) {
+		return nil
+	}
+	t, err := r.source(f).parse(content)
+	if err != nil {
+		return nil
+	}
+	for _, defined := range t.Templates() {
+		walk(defined.Root, func(n parse.Node) {
+			if p, isPipe := n.(*parse.PipeNode); isPipe {
+				all = append(all, selectionIn(p.Cmds[0])...)
+			}
+		})
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
+func selectionIn(c *parse.CommandNode) []string {
+	function, isFunction := c.Args[0].(*parse.IdentifierNode)
+	selection, isText := c.Args[len(c.Args)-1].(*parse.StringNode)
+	if isFunction && function.Ident == "nodes" && isText {
+		return []string{selection.Text}
+	}
+	return nil
+}
