@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 
 	"github.com/spf13/cobra"
@@ -116,28 +115,4 @@ nodes without a disk. With a BMC network, the group also gets an interface BMC.
 	required(c, "osimage", "network")
 	f.StringVar(&bmcNetwork, "bmcnetwork", "", "network of interface BMC (alias -bn)")
 	return c
-}
-
-func groupClone(a *app) *cobra.Command {
-	var to string
-	c := named(&cobra.Command{
-		Use:     "clone NAME NEW",
-		Short:   "Copy the settings of a group to a new group, without the nodes",
-		Example: "  luna group clone compute gpu",
-		RunE: a.do(func(ctx context.Context, s *session) error {
-			d, err := s.ExportObject(ctx, "group", s.name)
-			if err != nil {
-				return err
-			}
-			d.Groups = inventory.Objects[inventory.GroupSpec]{to: d.Groups[s.name]}
-			b, err := json.Marshal(d)
-			if err != nil {
-				return err
-			}
-			return s.done(s.Apply(ctx, b, inventory.ModeAdd))
-		}),
-	})
-	c.Flags().StringVarP(&to, "to", "t", "", "NEW as an option")
-	required(c, "to")
-	return secondArgument(c, "to")
 }

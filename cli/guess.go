@@ -81,8 +81,7 @@ var guessedCommands = map[string]synonyms{
 
 // anotherImage is the advice for the osimage of a node. A change of its present group would reach all nodes of that group.
 const anotherImage = `group=GROUP, because all nodes of a group boot the same osimage. To create such a group:
-  luna group clone PRESENT_GROUP GROUP
-  luna group set GROUP osimage=OSIMAGE
+  luna group clone PRESENT_GROUP GROUP --files osimage=OSIMAGE
   luna node set NAME group=GROUP`
 
 // guessedKeys has the guesses for the keys and the options of each type of object.

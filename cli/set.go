@@ -149,7 +149,11 @@ func optionsAsKeys(c *cobra.Command, keys ...string) *cobra.Command {
 		for _, text := range assignments {
 			key, value, _ := strings.Cut(text, "=")
 			if !slices.Contains(keys, key) {
-				return fmt.Errorf("unknown key '%s': choose from %s", key, strings.Join(keys, ", "))
+				err := fmt.Errorf("unknown key '%s': choose from %s", key, strings.Join(keys, ", "))
+				if cmd.Name() == "clone" {
+					err = fmt.Errorf("%w (change other settings afterwards, with luna %s set)", err, nounOf(cmd))
+				}
+				return err
 			}
 			if cmd.Flags().Changed(key) {
 				return fmt.Errorf("%s is given more than once", key)

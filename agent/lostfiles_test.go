@@ -1,0 +1,116 @@
+package agent_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
+)
+
+// lunaWithout runs a command that must succeed, and must not print a text.
+func (a administrator) lunaWithout(line, text string) {
+	a.Helper()
+	if out := a.luna(line); strings.Contains(out, text) {
+		a.Errorf("luna %s prints %q:\n%s", line, text, out)
+	}
+}
+
+func (a administrator) undoNewest(texts ...string) {
+	a.Helper()
+	for e := range a.head.View().Entries() {
+		a.luna(fmt.Sprint("undo ", e.ID), texts...)
+		return
+	}
+}
+
+func TestMovesNameLostFiles(t *testing.T) {
+	t.Parallel()
+	a := newSmallSite(t, nil)
+	for _, name := range []string{"%g:/key", "%g:/motd", "/motd", "@gpu:/gres", "n2:/key"} {
+		a.luna("file add " + name + " content=a")
+	}
+	const losesKey = "n1 will lose 1 file at the next sync or installation: %g:/key"
+	a.luna("group clone g bare", "the copy lacks 2 files of group 'g': /key, /motd.", "--files")
+	a.luna("node set n[1-2] group=bare --dry-run", losesKey)
+	a.luna("node set n[1-2] group=bare", losesKey)
+	a.lunaWithout("node set n1 group=g tags+=gpu", "lose")
+	a.undoNewest("n1 will lose 2 files", "@gpu:/gres, %g:/key")
+	a.luna("node set n1 group=g tags+=gpu")
+	a.luna("node set n1 tags-=gpu --dry-run", "n1 will lose 1 file", "@gpu:/gres")
+	w, err := a.head.Client.Apply(t.Context(), []byte(`{"luna":1,"nodes":{"n1":{"group":"bare"}}}`), "")
+	noError(t, err)
+	if fmt.Sprint(w.Warnings) != "["+losesKey+"]" {
+		t.Errorf("the API warns: %q", w.Warnings)
+	}
+	a.lunaWithout("file delete @gpu:/gres", "lose")
+}
+
+func TestMovesNameTemplatesThatListedTheNode(t *testing.T) {
+	t.Parallel()
+	a := newSmallSite(t, nil)
+	a.luna("group clone g other")
+	a.luna(`file add /slurm.conf template=yes content={{hostlist~(nodes~"%g")}}`)
+	a.luna("node set n1 group=other --dry-run", "n1 will be missing from a list in the template /slurm.conf")
+	a.lunaWithout("node set n1 tags+=a", "missing")
+	for _, content := range []string{`{{hostlist~(nodes~"%g,%other")}}`, `{{nodes~"%g"}}{{nodes~"%other"}}`, `nodes~"%g"`} {
+		a.luna("file set /slurm.conf content=" + content)
+		a.lunaWithout("node set n1 group=other --dry-run", "missing")
+	}
+}
+
+func TestLostFilesOfManyNodesAreBrief(t *testing.T) {
+	t.Parallel()
+	a := newSmallSite(t, nil)
+	a.luna("group clone g bare")
+	var files, nodes []string
+	for i := range 50 {
+		files = append(files, fmt.Sprintf(`"%%g:/etc/f%d":{"content":"a"},"@t%[1]d:/etc/a":{"content":"a"}`, i))
+	}
+	for i := range 600 {
+		nodes = append(nodes, fmt.Sprintf(`"c%d":{"group":"g","tags":["t%d"]}`, 2*i, i%50))
+	}
+	a.head.Do(t, inventory.Apply{Document: kit.Document(`{"files":{` + strings.Join(files, ",") + `},"nodes":{` + strings.Join(nodes, ",") + `}}`)})
+	for document, most := range map[string]int{`{"group":"bare"}`: 1, `{"tags":[]}`: 6} {
+		var fields map[string]any
+		noError(t, json.Unmarshal([]byte(document), &fields))
+		w, err := a.head.Client.Change(t.Context(), "node", "c*", fields, api.Edit{})
+		noError(t, err)
+		if len(w.Warnings) != most || len(fmt.Sprint(w.Warnings)) > 300*most {
+			t.Errorf("%s: %q", document, w.Warnings)
+		}
+	}
+}
+
+func TestCloneWithFiles(t *testing.T) {
+	t.Parallel()
+	const secret = "the-key-of-munge"
+	a := newSmallSite(t, nil)
+	a.luna("file add %g:/key secret=yes owner=0:0 mode=0400 reload=true comment=c content=" + secret)
+	a.luna("file add %g:/name template=yes content={{.Node.Name}}")
+	a.luna("file add %g:/binary content=base64:AAEC")
+	a.luna("file add %g:/link link=/name")
+	a.luna("file add /motd content=a")
+	a.luna("group set g version=1111111111111111")
+	a.head.Do(t, inventory.Apply{Document: kit.Document(`{"osimages":{"other":{"path":"/other"}}}`)})
+	const clone = "group clone g trial --files osimage=other"
+	a.lunaWithout(clone+" --dry-run", secret)
+	a.lunaWithout(clone, secret)
+	inv := a.head.View()
+	for f := range inv.FilesIn("%g") {
+		if copied, ok := inv.File(strings.Replace(f.Name, "%g", "%trial", 1)); !ok || !reflect.DeepEqual(copied.FileSettings, f.FileSettings) {
+			t.Errorf("the copy of %s is %+v", f.Name, copied)
+		}
+	}
+	a.luna("group show trial --osimage", "other")
+	a.lunaWithout("log -o json", secret)
+	a.lunaWithout("node set n1 group=trial --dry-run", "lose")
+	a.undoNewest()
+	if inv = a.head.View(); inv.Count("file") != 5 || inv.Count("group") != 1 {
+		t.Errorf("the undo leaves %d files and %d groups", inv.Count("file"), inv.Count("group"))
+	}
+}
