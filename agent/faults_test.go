@@ -54,6 +54,7 @@ var faultExamples = []faultExample{
 	{rule: "files of tags", commands: "file add @a:/f content=a; file add @b:/f content=b; node set n1 tags=a,b", problem: true},
 	{rule: "leftovers in files", commands: "file add /etc/fstab content=UUID=7A31-90C4~/boot~xfs~defaults", problem: true},
 	{rule: "leftovers in files", commands: "file add %g:/etc/ssh/sshd_config content=Port~2222"},
+	{rule: "netboot options", commands: "netboot add tool efi=/usr/lib/ipxe/snponly.efi kernopts=inst.ks=${luna-files}/ks.cfg", problem: true},
 	{rule: "accounts", commands: "account add nosuch gid=5000; account set nosuch gid=", problem: true},
 	{rule: "password hashes", commands: "account add ann uid=2000 password=$y$j9T$salt$hash", version: func(v *inventory.ImageVersion) { v.MissingHashes = []string{"$y$"} }},
 	{rule: "secrets", exported: [3]string{"node", "n1", `{"bmc_user":"root/password","interfaces":{}}`}, problem: true},

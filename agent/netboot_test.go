@@ -167,7 +167,9 @@ func TestPartscriptWaitsAfterAnEntry(t *testing.T) {
 	s := newNetbootSite(t)
 	s.luna("group set compute partscript=mount~/dev/sda1~/sysroot")
 	s.luna("netboot set tool after=osimage")
-	s.luna("node netboot n1 tool")
+	if out := s.luna("node netboot n1 tool", "n1 starts netboot entry 'tool'"); strings.Contains(out, "may erase") {
+		t.Errorf("the warning ignores after=osimage: %s", out)
+	}
 	s.restart(startsTool)
 	s.restart(bootsOSImage)
 
@@ -301,4 +303,47 @@ func TestOldAddressOfPermanentEntry(t *testing.T) {
 		return isUsed
 	})
 	s.luna("node set n1 BOOTIF=10.1.0.77", "10.1.0.1 stays reserved", "`lpower n1 cycle`")
+}
+
+func TestOptionsOfInstallers(t *testing.T) {
+	s := newNetbootSite(t)
+	const files = "kernel=" + unsignedProgram + " initrd=/etc/os-release"
+	s.luna("netboot add setup " + files + " kernopts=initrd=initrd.gz~BOOTIF=01-${netX/mac:hexhyp}~initrd=/a/b~quiet")
+	s.luna("node netboot n1 setup")
+	s.restart("imgargs program initrd=initrd0 BOOTIF=01-${netX/mac:hexhyp} quiet || goto failed")
+	s.refused("netboot set setup kernopts=BOOTIF=01-${net0/mac}", "${netX/mac:hexhyp}")
+	s.luna("netboot set setup initrd=", "has no initrd, and initrd= in its kernopts loads none")
+}
+
+func TestSourcesOfAnEntry(t *testing.T) {
+	s := newNetbootSite(t)
+	dvd := t.TempDir()
+	for name, mode := range map[string]os.FileMode{".treeinfo": 0o644, ".git/config": 0o644, "images/install.img": 0o644, "ks.cfg": 0o600, "keys/id": 0o644} {
+		name = filepath.Join(dvd, name)
+		noError(t, os.MkdirAll(filepath.Dir(name), 0o755))
+		noError(t, os.WriteFile(name, []byte(name), mode))
+	}
+	noError(t, os.Chmod(dvd+"/keys", 0o700))
+	for _, option := range []string{" --dry-run", ""} {
+		s.luna("netboot set tool files="+dvd+option,
+			"left out: "+dvd+"/.git, "+dvd+"/.treeinfo.", "not all users can read "+dvd+"/keys, "+dvd+"/ks.cfg, but")
+	}
+	s.luna("netboot set tool files="+dvd+","+dvd+"/.treeinfo", "left out: "+dvd+"/.git. If")
+	s.luna("netboot show tool", ".treeinfo")
+	for options, missing := range map[string]string{
+		"inst.repo=${luna-files}~a=${luna-files}/~b=${luna-files}/images/~c=${luna-files}/ks.cfg?x=1": "",
+		"ds=nocloud;s=${luna-files}/images/;h=a~b=${luna-files}/${luna-node}.cfg":                     "",
+		"a=${luna-files}/ks~ds=nocloud;s=${luna-files}/seed/":                                         "ks, seed/",
+		"a=${luna-files}/install.img~b=${luna-files}/${luna-node}.yaml":                               "install.img, ${luna-node}.yaml",
+	} {
+		out := s.luna("netboot set tool --dry-run kernopts=" + options)
+		if strings.Contains(out, "lacks "+missing) != (missing != "") {
+			t.Errorf("%s must lack %q: %s", options, missing, out)
+		}
+	}
+	s.luna("netboot set tool kernopts=inst.ks=${luna-files}/ks.cfg")
+	s.luna("netboot set tool files-=ks.cfg", "lacks ks.cfg")
+	script := filepath.Join(dvd, "menu.ipxe")
+	noError(t, os.WriteFile(script, []byte("#!ipxe\n# ${luna-files}/old\nchain ${luna-files}/new\n"), 0o644))
+	s.luna("netboot add menu script=@"+script, "lacks new, so the download in its script fails")
 }

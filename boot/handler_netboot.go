@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/kernopts"
 	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
@@ -20,7 +21,8 @@ type netbootScript struct {
 	script
 	Entry                *inventory.Netboot
 	EFI, Kernel, Initrds []inventory.NetbootFile
-	IsPermanent          bool // a restart would start the entry again
+	KernelOptions        []string // without initrd=, because the script gives the initrds its own names
+	IsPermanent          bool     // a restart would start the entry again
 	FailurePath          string
 }
 
@@ -46,6 +48,7 @@ func (s Site) netbootScript(n *inventory.Node, entry *inventory.Netboot, ticket 
 		FailurePath: "/netboot-failed/" + entry.Name + "?ticket=" + ticket,
 	}
 	data.Node = n.Name
+	data.KernelOptions = slices.DeleteFunc(kernopts.Split(entry.KernOpts), bootpath.NamesInitrd)
 	permanent, _ := s.Inventory.PermanentNetboot(n)
 	data.IsPermanent = entry == permanent && !entry.Installs()
 	return render("netboot.ipxe", data)

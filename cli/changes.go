@@ -19,13 +19,7 @@ import (
 // them. The summary and the undo command are printed only on terminals, because successful changes
 // of Luna 1.2 print nothing. A dry run has the same warnings, and shows the difference instead of the summary.
 func (s *session) tellChanges() {
-	for _, w := range s.wrote {
-		for _, text := range w.Warnings {
-			if !slices.Contains(s.told, text) && !s.transport().warnings.hasText(text) {
-				s.warn("%s", text)
-			}
-		}
-	}
+	s.tellWarnings()
 	if s.DryRun {
 		return
 	}
@@ -100,4 +94,16 @@ func (s *session) showChanges(format string, changes []api.Change) error {
 		return nil
 	}
 	return view.PrintChanges(s.stdout(), changes, terminal.Is(s.stdout()) && os.Getenv("NO_COLOR") == "")
+}
+
+// tellWarnings prints the warnings of the changes so far, unless they are already printed.
+func (s *session) tellWarnings() {
+	for _, w := range s.wrote {
+		for _, text := range w.Warnings {
+			if !slices.Contains(s.told, text) && !s.transport().warnings.hasText(text) {
+				s.warn("%s", text)
+				s.told = append(s.told, text)
+			}
+		}
+	}
 }

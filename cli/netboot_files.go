@@ -24,7 +24,8 @@ const (
 // withUploads extends a change of netboot entries: it uploads the local files in the fields, and replaces their paths by hashes.
 func withUploads(s *session, send sendFunc) sendFunc {
 	return func(ctx context.Context, object, name string, fields map[string]any, edit api.Edit) (api.Written, error) {
-		local, err := resolveFiles(ctx, s, fields)
+		var sources input.BootSources
+		local, err := resolveFiles(ctx, s, &sources, fields)
 		if err != nil {
 			return api.Written{}, err
 		}
@@ -35,8 +36,15 @@ func withUploads(s *session, send sendFunc) sendFunc {
 		if s.cmd.Name() == "add" {
 			try = s.dry().Add
 		}
-		if w, err := try(ctx, object, name, fields, edit); err != nil || s.DryRun {
-			return withoutMissingFiles(w), err
+		w, err := try(ctx, object, name, fields, edit)
+		if err != nil {
+			return w, err
+		}
+		for _, warning := range sources.Warnings(local) {
+			s.warn("%s", warning)
+		}
+		if s.DryRun {
+			return withoutMissingFiles(w), nil
 		}
 		limit := copyTime
 		for _, f := range local {
@@ -45,7 +53,7 @@ func withUploads(s *session, send sendFunc) sendFunc {
 			}
 			limit += time.Duration(f.Size/copyRate) * time.Second
 		}
-		w, err := send(ctx, object, name, fields, edit)
+		w, err = send(ctx, object, name, fields, edit)
 		if err == nil {
 			awaitCopies(ctx, s, limit)
 		}
@@ -61,7 +69,7 @@ func withoutMissingFiles(w api.Written) api.Written {
 }
 
 // resolveFiles gives each changed field with files its whole new value, and returns the files to upload.
-func resolveFiles(ctx context.Context, s *session, fields map[string]any) (local []input.BootFile, _ error) {
+func resolveFiles(ctx context.Context, s *session, sources *input.BootSources, fields map[string]any) (local []input.BootFile, _ error) {
 	for _, field := range slices.Sorted(maps.Keys(inventory.NetbootSettings{}.FileFields())) {
 		whole, isSet := fields[field].(string)
 		added, _ := fields[field+"+"].(string)
@@ -79,7 +87,7 @@ func resolveFiles(ctx context.Context, s *session, fields map[string]any) (local
 			}
 			whole = entries[0].FileFields()[field]
 		}
-		files, err := changedFiles(whole, added, removed, field == "files")
+		files, err := changedFiles(sources, whole, added, removed, field == "files")
 		if err != nil {
 			return nil, input.BadFile("%s: %v", field, err)
 		}
@@ -98,8 +106,8 @@ func resolveFiles(ctx context.Context, s *session, fields map[string]any) (local
 }
 
 // changedFiles returns a list of files after a change. An added file replaces a file with the same name.
-func changedFiles(whole, added, removed string, takesDirectories bool) ([]input.BootFile, error) {
-	files, err := input.BootFiles(whole, takesDirectories)
+func changedFiles(sources *input.BootSources, whole, added, removed string, takesDirectories bool) ([]input.BootFile, error) {
+	files, err := sources.Files(whole, takesDirectories)
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +121,7 @@ func changedFiles(whole, added, removed string, takesDirectories bool) ([]input.
 		}
 		files = slices.Delete(files, at, at+1)
 	}
-	more, err := input.BootFiles(added, takesDirectories)
+	more, err := sources.Files(added, takesDirectories)
 	for _, f := range more {
 		if at := find(f.Name); at >= 0 {
 			files[at] = f

@@ -98,6 +98,7 @@ func restartInto(ctx context.Context, s *session, entry, firmware string, timeou
 	if err := s.done(s.NetbootOnce(ctx, nodes, entry)); err != nil {
 		return err
 	}
+	s.tellWarnings() // before the reset
 	device := power{PowerRequest: api.PowerRequest{Do: string(bmc.NextBoot), Timeout: timeout}, quiet: true}
 	device.Boot = api.NextBoot{Device: "pxe", Firmware: firmware}
 	if device.run(ctx, s, nodes) != nil {

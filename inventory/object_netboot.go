@@ -21,7 +21,7 @@ type NetbootSettings struct {
 	EFI      string  `json:"efi" doc:"EFI program for machines with UEFI"`
 	Kernel   string  `json:"kernel" doc:"kernel, or another program in the format of Linux; together with efi, only for machines with a BIOS"`
 	Initrd   string  `json:"initrd" words:"," doc:"initrds of the kernel in their order, comma separated"`
-	KernOpts string  `json:"kernopts" words:" " doc:"options of the kernel or the EFI program; ${luna-files} is the URL of the files, and ${luna-node} the name of the node"`
+	KernOpts string  `json:"kernopts" words:" " doc:"options of the kernel or the EFI program; ${luna-files} is the URL of the files, ${luna-node} the name of the node, and BOOTIF=01-${netX/mac:hexhyp} names the boot card"`
 	Script   string  `json:"script" text:"long" maxLength:"65536" doc:"iPXE script, instead of efi and kernel; it loads the files by their names"`
 	Files    string  `json:"files" words:"," doc:"further files, which the script or the program downloads, comma separated"`
 	After    *string `json:"after" choices:"osimage disk" doc:"what a node boots afterwards: osimage if the program leaves the disks alone, disk if it installs a system; by default the osimage, but a partscript waits for luna node reinstall"`
@@ -92,7 +92,7 @@ var (
 	netbootFileRE = lazyregexp.New(`^` + pathPart + `(/` + pathPart + `)*$`)
 	sha256RE      = lazyregexp.New(`^[0-9a-f]{64}$`)
 	// netbootVariables hides the variables that the options of an entry may contain.
-	netbootVariables = strings.NewReplacer("${luna-files}", "x", "${luna-node}", "x")
+	netbootVariables = strings.NewReplacer("${luna-files}", "x", "${luna-node}", "x", "${netX/mac}", "x", "${netX/mac:hexhyp}", "x")
 )
 
 // CheckName returns an error if a file cannot have its name.
@@ -126,7 +126,7 @@ func (s NetbootSettings) check(name string, p Patch[NetbootSettings]) error {
 	}
 	for word := range strings.FieldsSeq(options) {
 		if isIPXESyntax(netbootVariables.Replace(word)) {
-			return invalid(tNetboot, name, "iPXE would interpret the option '%s'. Options can contain only the variables ${luna-files} and ${luna-node}: write a script for more", shorten(word))
+			return invalid(tNetboot, name, "iPXE would interpret the option '%s'. Options can contain only the variables ${luna-files}, ${luna-node}, ${netX/mac} and ${netX/mac:hexhyp}: write a script for more", shorten(word))
 		}
 	}
 	return nil

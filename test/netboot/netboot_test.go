@@ -98,7 +98,7 @@ func TestMemtestOnce(t *testing.T) {
 	c.prints("! luna node netboot node[001-002] memtest --restart --timeout 2s", "nothing was changed")
 	c.prints("luna netboot show memtest -o json", `"once": []`)
 	for _, firmware := range []lab.Firmware{lab.BIOS, lab.UEFI} {
-		if out := c.shell(steps[1]); !strings.Contains(out, "may erase the disks") {
+		if out := c.shell(steps[1]); !strings.Contains(out, "starts netboot entry 'memtest': with after=osimage") {
 			t.Errorf("no warning: %s", out)
 		}
 		c.boot(1, firmware, memtestRuns)

@@ -102,6 +102,17 @@ def resolve(paths: str, takes_directories: bool) -> Dict[str, Optional[Path]]:
     return words
 
 
+def source_warnings(paths: str, uploads: List[Path]) -> List[str]:
+    """Name the hidden files that the directories of a field leave out, and the uploads that not all users can read."""
+    sources = [Path(text).expanduser() for text in filter(None, map(str.strip, paths.split(",")))]
+    below = [p for source in sources if source.is_dir() for p in sorted(source.rglob("*"))]
+    hidden = [p for p in below if p.name.startswith(".") and p not in uploads]
+    private = [p for p in uploads if not p.stat().st_mode & 0o004]
+    private += [p for p in below if any(p in upload.parents for upload in uploads) and not p.stat().st_mode & 0o001]
+    texts = [("hidden files are left out: %s", hidden), ("not all users can read %s, but the heads serve the files of an entry to anyone", private)]
+    return [text % ", ".join(map(str, found[:10])) for text, found in texts if found]
+
+
 def main() -> None:
     """Run the module."""
     task = Task("netboot", {})
@@ -114,6 +125,8 @@ def main() -> None:
                 words = resolve(fields[field], field == "files")
             except OSError as e:
                 task.refuse("%s: %s" % (field, e))
+            for warning in source_warnings(fields[field], list(filter(None, words.values()))):
+                task.module.warn(warning)
             fields[field] = ",".join(words)
             local.update(words)
         old = task.get() or {}

@@ -8,8 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -20,16 +22,43 @@ type BootFile struct {
 	Size int64
 }
 
-// BootFiles returns the files for a list of paths with commas. The files of a directory get their relative paths as names.
+// BootSources reads the files for netboot entries, and notes what the user may not expect.
+type BootSources struct {
+	hidden  []string // left out of directories
+	private []string // files and subdirectories that not all users can read
+}
+
+// Warnings describes the sources of the files to upload.
+func (b *BootSources) Warnings(uploads []BootFile) (warnings []string) {
+	leftOut := slices.DeleteFunc(slices.Clone(b.hidden), func(path string) bool {
+		return slices.ContainsFunc(uploads, func(f BootFile) bool { return filepath.Clean(f.Path) == path })
+	})
+	if len(leftOut) > 0 {
+		warnings = append(warnings, "hidden files are left out: "+plural.List(leftOut)+". If the program needs one, add it with files+=PATH")
+	}
+	if b.private != nil {
+		warnings = append(warnings, "not all users can read "+plural.List(b.private)+
+			", but the heads serve the files of an entry to anyone who reaches their HTTP port: keep passwords and keys out of them")
+	}
+	return warnings
+}
+
+func (b *BootSources) noteAccess(path string, needed fs.FileMode) {
+	if info, err := os.Stat(path); err == nil && info.Mode()&needed == 0 {
+		b.private = append(b.private, path)
+	}
+}
+
+// Files returns the files for a list of paths with commas. The files of a directory get their relative paths as names.
 // Its hidden files, such as .git, are left out, because the heads would publish them.
-func BootFiles(list string, takesDirectories bool) ([]BootFile, error) {
+func (b *BootSources) Files(list string, takesDirectories bool) ([]BootFile, error) {
 	var all []BootFile
 	for _, word := range inventory.NetbootFiles(list) {
 		if word.SHA256 != "" {
 			all = append(all, BootFile{NetbootFile: word})
 			continue
 		}
-		found, err := findBootFiles(strings.TrimPrefix(word.Name, "@"), takesDirectories)
+		found, err := b.find(strings.TrimPrefix(word.Name, "@"), takesDirectories)
 		if err != nil {
 			return nil, err
 		}
@@ -43,8 +72,9 @@ func BootFiles(list string, takesDirectories bool) ([]BootFile, error) {
 	return all, nil
 }
 
-func findBootFiles(path string, takesDirectories bool) (found []BootFile, err error) {
+func (b *BootSources) find(path string, takesDirectories bool) (found []BootFile, err error) {
 	add := func(name, path string) {
+		b.noteAccess(path, 0o004)
 		found = append(found, BootFile{NetbootFile: inventory.NetbootFile{Name: name}, Path: path})
 	}
 	if info, err := os.Stat(path); err != nil || !info.IsDir() || !takesDirectories {
@@ -53,16 +83,23 @@ func findBootFiles(path string, takesDirectories bool) (found []BootFile, err er
 	}
 	err = fs.WalkDir(os.DirFS(path), ".", func(name string, d fs.DirEntry, err error) error {
 		isHidden := err == nil && name != "." && strings.HasPrefix(d.Name(), ".")
+		local := filepath.Join(path, name)
+		if isHidden {
+			b.hidden = append(b.hidden, local)
+		}
 		if isHidden && d.IsDir() {
 			return fs.SkipDir
+		}
+		if err == nil && d.IsDir() && name != "." {
+			b.noteAccess(local, 0o001)
 		}
 		if err != nil || d.IsDir() || isHidden {
 			return err
 		}
 		if len(found) == inventory.MaxNetbootFiles {
-			return BadFile("%s has more than %d files, which is the limit of an entry: name only the necessary files", path, inventory.MaxNetbootFiles)
+			return BadFile("%s has more than %d files, which is the limit of an entry: name only the necessary files, and put package repositories on a web server", path, inventory.MaxNetbootFiles)
 		}
-		add(name, filepath.Join(path, name))
+		add(name, local)
 		return nil
 	})
 	if err == nil && found == nil {

@@ -18,6 +18,9 @@ func ProgramOf(inv *inventory.Inventory, field string) (_ *inventory.Upload, ok 
 	return inv.Upload(files[0].SHA256)
 }
 
+// NamesInitrd reports whether an option tells a UEFI kernel to open an initrd.
+func NamesInitrd(option string) bool { return strings.HasPrefix(option, "initrd=") }
+
 // CheckNetbootFiles returns an error if no head has a file of an entry.
 func CheckNetbootFiles(inv *inventory.Inventory, entry *inventory.Netboot) error {
 	const shown = 5

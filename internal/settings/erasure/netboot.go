@@ -9,9 +9,13 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Luna cannot know what a netboot entry does, so each selection counts as a possible erasure.
-
-const mayErase = "the program may erase the disks"
+// effectOf describes an entry for the warning that each selection gets. Luna cannot know what a program does.
+func effectOf(entry *inventory.Netboot) string {
+	if entry.MayWrite() {
+		return "the program may erase the disks"
+	}
+	return "with after=osimage, Luna trusts the program to leave the disks alone"
+}
 
 // ErasedAfterNetboot is what an order erases on a node with a partscript.
 const ErasedAfterNetboot = "whatever the partscript erases, also the data of a netboot entry"
@@ -41,7 +45,7 @@ func (r reader) selections(n *inventory.Node) (once, permanent selection) {
 }
 
 func (r reader) selection(n *inventory.Node, entry *inventory.Netboot, when string) selection {
-	text := fmt.Sprintf("%s starts netboot entry '%s': %s", when, entry.Name, mayErase)
+	text := fmt.Sprintf("%s starts netboot entry '%s': %s", when, entry.Name, effectOf(entry))
 	g, _ := r.inv.GroupByID(n.Group)
 	if entry.Installs() {
 		text += ". Its start sets localboot=yes"
@@ -91,7 +95,7 @@ func emptyGroups(before, after *inventory.Inventory) (texts []string) {
 			continue
 		}
 		if old, existed := before.GroupByID(g.ID); !existed || old.Netboot != g.Netboot {
-			texts = append(texts, fmt.Sprintf("each future node of group '%s' starts netboot entry '%s': %s", g.Name, entry.Name, mayErase))
+			texts = append(texts, fmt.Sprintf("each future node of group '%s' starts netboot entry '%s': %s", g.Name, entry.Name, effectOf(entry)))
 		}
 	}
 	return texts

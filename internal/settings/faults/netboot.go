@@ -2,8 +2,14 @@ package faults
 
 import (
 	"fmt"
+	"path"
+	"slices"
+	"strings"
 
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -46,6 +52,51 @@ func contradiction(inv *inventory.Inventory, entry *inventory.Netboot) string {
 		return "has a file in kernel that is not a Linux kernel: check the download, unpack a compressed kernel, or start another format from a script"
 	}
 	return ""
+}
+
+// ofNetbootOptions returns the entries that refer to files which they lack. A script may do so on purpose, and handle the failure.
+func ofNetbootOptions(inv *inventory.Inventory, s scope) []fault {
+	return each(s.settings, inv.Netboots(), func(entry *inventory.Netboot) (all []fault) {
+		add := func(level severity, problem, field string) {
+			text := fmt.Sprintf("netboot entry '%s' %s: correct it, or run `luna netboot set %[1]s %[3]s=PATH`", entry.Name, problem, field)
+			all = append(all, fault{"netboot", entry.Name, text, fmt.Sprint(entry.ID, problem), level, nil})
+		}
+		if missing := missingFiles(entry, entry.KernOpts); missing != "" {
+			add(warning, "lacks "+missing+", so the download in its kernopts fails", "files+")
+		}
+		if missing := missingFiles(entry, entry.Script); missing != "" {
+			add(advice, "lacks "+missing+", so the download in its script fails", "files+")
+		}
+		if entry.Initrd == "" && slices.ContainsFunc(kernopts.Split(entry.KernOpts), bootpath.NamesInitrd) {
+			add(warning, "has no initrd, and initrd= in its kernopts loads none", "initrd")
+		}
+		return all
+	})
+}
+
+var (
+	// servedPath captures a path below the files of an entry, or matches a comment of a script.
+	servedPath   = lazyregexp.New(`(?m)^\s*#.*|\$\{luna-files\}/+((?:[\w.+~/-]|\$\{[^}]*\})+)`)
+	ipxeVariable = lazyregexp.New(`\$\{[^}]*\}`)
+)
+
+// missingFiles lists the paths in a text that are neither a file of the entry nor a directory with files.
+func missingFiles(entry *inventory.Netboot, text string) string {
+	var missing []string
+	files := entry.AllFiles()
+	for _, m := range servedPath.FindAllStringSubmatch(text, -1) {
+		pattern := path.Clean(ipxeVariable.ReplaceAllString(m[1], "*"))
+		depth := strings.Count(pattern, "/") + 1
+		isServed := slices.ContainsFunc(files, func(f inventory.NetbootFile) bool {
+			parts := strings.Split(f.Name, "/")
+			matches, _ := path.Match(pattern, path.Join(parts[:min(depth, len(parts))]...)) // the pattern has only stars
+			return matches
+		})
+		if pattern != "." && !isServed && !slices.Contains(missing, m[1]) {
+			missing = append(missing, m[1])
+		}
+	}
+	return plural.List(missing)
 }
 
 // ofSelections returns the groups and the nodes with an entry that Secure Boot cannot start.

@@ -55,6 +55,7 @@ var rules = []rule{
 	{"secure boot", eachTarget(ofSecureBoot)},
 	{"grub", eachGroup(ofGRUB)},
 	{"netboot entries", ofNetboots},
+	{"netboot options", ofNetbootOptions},
 	{"netboot with secure boot", ofSelections},
 	{"withdrawn pin", ofWithdrawnPins},
 	{"frontend_port", ofPort},
