@@ -42,11 +42,16 @@ type cluster struct {
 func TestCluster(t *testing.T) {
 	soak.Only(t, "three images and three emulated machines need minutes")
 	labtest.RequireRoot(t)
-	c := &cluster{page: transcript.Read(t, "../../docs/cluster.md"), heads: map[string]*head{}}
-	images := buildImages(t, c.page)
+	t.Run("Debian12", func(t *testing.T) { followRecipe(t, "bookworm", "12") })
+	t.Run("Debian13", func(t *testing.T) { followRecipe(t, "trixie", "13") })
+}
+
+func followRecipe(t *testing.T, suite, release string) {
+	c := &cluster{page: transcript.Read(t, recipe), heads: map[string]*head{}}
+	images := buildImages(t, c.page, suite, release)
 	c.archives = []string{images + "/first.tar", images + "/second.tar"}
 	ctx := labtest.Context(t, 90*time.Minute)
-	c.start(ctx, t, images)
+	c.start(ctx, t, suite, images)
 
 	c.follow(ctx, "Copy the example")
 	c.run(ctx, "sed -i 's/eno2/enp0s16/; s/192.0.2.53/10.30.250.1/' site/cluster.yaml; ln -sf /usr/share/zoneinfo/Asia/Kolkata /etc/localtime")
@@ -76,13 +81,13 @@ func TestCluster(t *testing.T) {
 }
 
 // buildImages runs the page's two builds outside the lab, where they reach the mirror. The directory has their results.
-func buildImages(t *testing.T, page *transcript.Page) string {
+func buildImages(t *testing.T, page *transcript.Page, suite, release string) string {
 	t.Helper()
 	file, err := os.ReadFile(example + "/Containerfile")
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, err := lab.ScriptTree(t.Context(), "cluster-images", `set -e; mkdir -p "$1"/site; cd "$1"; exec >&2
+	script := `set -e; mkdir -p "$1"/site; cd "$1"; exec >&2
 cat >site/Containerfile <<'END'
 `+string(file)+`END
 printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/images"\nrunroot = "%s/run"\n' "$1" "$1" >storage.conf
@@ -94,7 +99,9 @@ base=$(buildah from scratch); buildah add $base base /; buildah commit --rm $bas
 `+page.Find(t, "Build the image", "buildah").Command+`; mv compute.tar first.tar
 `+page.Find(t, "Update the image", "sed").Command+`
 `+page.Find(t, "Update the image", "buildah").Command+`; mv compute.tar second.tar
-rm -r images base`, labtest.Log(t))
+rm -r images base`
+	script = strings.NewReplacer("bookworm", suite, "debian:12", "debian:"+release).Replace(script)
+	dir, err := lab.ScriptTree(t.Context(), "cluster-images", script, labtest.Log(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,10 +109,10 @@ rm -r images base`, labtest.Log(t))
 }
 
 // start creates the heads, the campus network, and the name server of the site.
-func (c *cluster) start(ctx context.Context, t *testing.T, images string) {
+func (c *cluster) start(ctx context.Context, t *testing.T, suite, images string) {
 	c.lab = labtest.New(t, "site")
 	for i, name := range []string{"h1", "h2", "h3"} {
-		c.heads[name] = newHeadAt(ctx, t, c.lab, name, byte(254-i), images)
+		c.heads[name] = newHeadAt(ctx, t, c.lab, suite, name, byte(254-i), images)
 	}
 	c.head = c.heads["h1"]
 	var err error

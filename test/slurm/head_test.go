@@ -71,7 +71,7 @@ func (h *head) start(ctx context.Context, name string, ready lab.Ready, argv ...
 // newHead returns the head h1, which is also the Slurm controller and the file server.
 func newHead(ctx context.Context, t *testing.T, l *lab.Lab) *head {
 	t.Helper()
-	return newHeadAt(ctx, t, l, "h1", 254)
+	return newHeadAt(ctx, t, l, "bookworm", "h1", 254)
 }
 
 // headPackages returns the packages that docs/cluster.md installs on a head. The tests build their images elsewhere.
@@ -84,12 +84,12 @@ func headPackages(t *testing.T, name string) []string {
 }
 
 // newHeadAt boots a head with its packages and a running agent. A container must not set the clock, so chronyd gets the option -x.
-func newHeadAt(ctx context.Context, t *testing.T, l *lab.Lab, name string, lastByte byte, shares ...string) *head {
+func newHeadAt(ctx context.Context, t *testing.T, l *lab.Lab, suite, name string, lastByte byte, shares ...string) *head {
 	t.Helper()
 	h := &head{t: t}
 	bin := sitetest.Bin(t)
 	packages := headPackages(t, name)
-	root := labtest.CopyTree(t, tree(t, "slurm-head", packages))
+	root := labtest.CopyTree(t, treeOf(t, suite, "slurm-head", packages))
 	for name, text := range map[string]string{
 		"etc/default/chrony":                           "DAEMON_OPTS=-x\n",
 		"etc/systemd/system/chrony.service.d/lab.conf": "[Unit]\nConditionCapability=\n",
