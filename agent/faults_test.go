@@ -43,6 +43,7 @@ var faultExamples = []faultExample{
 	{rule: "netmasks", head: "10.2.9.9/24", commands: "network set far dhcp=yes", problem: true},
 	{rule: "addresses of heads", head: "10.2.0.1/16", commands: "node set n1 comment=a", problem: true, silent: true},
 	{rule: "interfaces", commands: "group set g ib0.routes=10.50.0.0/16=10.2.0.9; network set far network=10.3.0.0/16", problem: true},
+	{rule: "routers", commands: "group set g ib0.routes=0.0.0.0/0=10.2.0.9; node set n1 ib0=10.2.0.9"},
 	{rule: "interfaces", commands: "group set g eno1.100=cluster"},
 	{rule: "interfaces", commands: "network set far dhcp=yes gateway=10.2.200.1; group set g ib0= BOOTIF=; group set g eno1.100=far"},
 	{rule: "pins and kernel options", exported: [3]string{"group", "g", `{"version":"2222222222222222"}`}, problem: true},

@@ -122,3 +122,47 @@ func TestIfupdown(t *testing.T) {
 		}
 	}
 }
+
+// TestStatedDefaultRoutes gives the managers default routes as static routes, without a gateway.
+func TestStatedDefaultRoutes(t *testing.T) {
+	if !nodetest.InNamespaces(t) {
+		return
+	}
+	for _, program := range []string{"ifup", "nmcli", "netplan"} {
+		nodetest.Needs(t, program)
+	}
+	nodetest.Cable(t)
+	p, booted := goodPlan(), network.Interface{Name: "boot0"}
+	p.Interfaces = []plan.Interface{
+		{Name: "BOOTIF", MAC: nodetest.BootMAC.String(), Addresses: []netip.Prefix{netip.MustParsePrefix("10.141.0.1/16"), netip.MustParsePrefix("fd00:141::1/64")}},
+		{Name: "br0", Type: plan.TypeBridge, Members: []string{"BOOTIF"}, Routes: []string{"0.0.0.0/0=10.141.0.9", "::/0=fe80::9"}},
+	}
+	dir := t.TempDir()
+	nodetest.Plant(t, dir, []string{"etc/"})
+	tr, err := tree.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tr.Close()
+	for _, m := range managers {
+		if err := m.write(tr, p, booted); err != nil {
+			t.Fatal(err)
+		}
+	}
+	nodetest.Command(t, "netplan", "generate", "--root-dir", dir)
+	nodetest.Command(t, "ifup", "-a", "--force", "-i", filepath.Join(dir, "etc/network/interfaces.d/luna"))
+	for script, want := range map[string][]string{
+		"ip route; ip -6 route":                   {"default via 10.141.0.9 dev br0", "default via fe80::9 dev br0"},
+		"cat $0/run/systemd/network/*br0.network": {"Destination=0.0.0.0/0\nGateway=10.141.0.9", "Destination=::/0\nGateway=fe80::9"},
+		"nmcli --offline connection modify connection.autoconnect yes <$0/etc/NetworkManager/system-connections/luna-br0.nmconnection": {
+			"route1=0.0.0.0/0,10.141.0.9", "route1=::/0,fe80::9",
+		},
+	} {
+		got := nodetest.Command(t, "sh", "-c", script, dir)
+		for _, route := range want {
+			if strings.Count(got, route) != 1 {
+				t.Errorf("%s: want %q once:\n%s", script, route, got)
+			}
+		}
+	}
+}

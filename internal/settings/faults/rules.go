@@ -25,6 +25,7 @@ var rules = []rule{
 	{"netmasks", ofNetmasks},
 	{"addresses of heads", ofHeadAddresses},
 	{"interfaces", eachGroup(ofInterfaces)},
+	{"routers", ofRouters},
 	{"addresses of BMCs", eachGroup(ofBMCAddresses)},
 	{"name servers", eachGroup(ofNameServers)},
 	{"foreign name servers", ofForeignNameServers},

@@ -260,6 +260,29 @@ func (g *group) checkDestinations() {
 	}
 }
 
+// ofRouters finds the nodes that have the address of a router in their own routes. A new node can get it, so the rule reads all groups.
+func ofRouters(inv *inventory.Inventory, _ scope) (all []fault) {
+	for g := range inv.Groups() {
+		for _, i := range g.Interfaces {
+			for _, route := range i.Routes {
+				_, router := netconf.ParseRoute(route)
+				owner, isOwned := inv.Owner(router)
+				if !isOwned {
+					continue
+				}
+				n, isNode := inv.NodeByID(owner.ID)
+				if !isNode || n.Group != g.ID {
+					continue
+				}
+				text := fmt.Sprintf("node '%s' has the address of the router in its route %s. Unless the node is this router, "+
+					"give it another address, and make %s the gateway of the network or add it to the reservedips", n.Name, route, router)
+				all = append(all, fault{"group", g.Name, text, fmt.Sprint(n.ID, " router ", router), advice, nil})
+			}
+		}
+	}
+	return all
+}
+
 // checkParams adds the entries that none of the network managers can use.
 func (g *group) checkParams(managers []string) {
 	hasPartition := slices.ContainsFunc(g.links, func(l *link) bool { return l.Type == inventory.TypeInfiniBand && l.Parent != "" })
