@@ -18,6 +18,7 @@ var checks = []struct{ test, title, missing string }{
 	{testHeads, "answers of the heads", ""},
 	{testNetmask, "netmasks", ""},
 	{testRoute, "routes", ""},
+	{testGateway, "heads as gateways", ""},
 	{testConflict, "address conflicts", ""},
 	{testForwarder, "DNS forwarders", ""},
 	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: check `ip address`, or run `luna network set NETWORK dhcp=yes`"},
@@ -103,6 +104,15 @@ func describe(r result) api.Finding {
 		return finding(fmt.Sprintf("head %s receives no DHCP requests in network %s", r.Head, r.Network),
 			fmt.Sprintf("a firewall or DHCP snooping on a switch blocks UDP port %d, or the head cannot open the port", port),
 			openPorts(r.Head), showHead(r.Head))
+	case testGateway:
+		setting := "net.ipv4.ip_forward"
+		if r.Addr.Is6() {
+			setting = "net.ipv6.conf.all.forwarding"
+		}
+		return finding(fmt.Sprintf("head %s is the gateway of network %s, but forwards no packets", r.Head, r.Network),
+			setting+" is 0, so the nodes reach nothing behind the head",
+			api.Remedy{Command: "sysctl -w " + setting + "=1", Effect: "on head " + r.Head + ", and permanently in /etc/sysctl.d. Private addresses also need NAT: see docs/networks.md"},
+			api.Remedy{Command: "luna network set " + r.Network + " gateway=ADDRESS", Effect: "or use a router"})
 	case testWire:
 		return finding(fmt.Sprintf("the machines of network %s do not get their own addresses", r.Network),
 			"the network shares its layer-2 segment with a network that has a DHCP range, but has no DHCP itself",

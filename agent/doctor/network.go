@@ -50,6 +50,7 @@ const (
 	testNetmask   = "netmask"
 	testRouters   = "router-advertisements"
 	testRoute     = "route"
+	testGateway   = "gateway"
 	testConflict  = "address-conflict"
 	testForwarder = "dns-forwarder"
 
@@ -175,6 +176,7 @@ func (d *Doctor) testWiring(ctx context.Context, all *results) {
 	}
 	all.add(netmasks(inv, self)...)
 	all.add(takenByHead(inv, self)...)
+	all.add(gateways(inv, self, "/proc/sys/net")...)
 	d.record(testRoute, missingRoutes(inv, self))
 	for _, n := range relayedNetworks(inv, self) {
 		all.running.Go(func() { all.add(followRoute(self.Name, n)) })

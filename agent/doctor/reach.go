@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/vishvananda/netlink"
@@ -26,6 +28,30 @@ func netmasks(inv *inventory.Inventory, self *inventory.Head) (list []result) {
 		if own, differs := self.OtherNetmask(n.Prefix); differs && own.Bits() != 128 {
 			r.Own = own
 			r.Problem = fmt.Sprintf("the head has the address %s, but the network is %s", own, n.Prefix)
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+// gateways tests whether a head forwards packets for the networks whose gateway it is. sysctls is the directory /proc/sys/net.
+func gateways(inv *inventory.Inventory, self *inventory.Head, sysctls string) (list []result) {
+	isOff := func(file string) bool {
+		value, _ := os.ReadFile(file)
+		return string(value) == "0\n"
+	}
+	for n := range inv.Networks() {
+		if n.Gateway == nil || !self.Has(*n.Gateway) {
+			continue
+		}
+		family := "ipv4"
+		if n.Gateway.Is6() {
+			family = "ipv6"
+		}
+		r := result{Test: testGateway, Head: self.Name, Network: n.Name, Addr: *n.Gateway}
+		files, _ := filepath.Glob(filepath.Join(sysctls, family, "conf/*/forwarding")) // a site may enable single interfaces
+		if len(files) > 0 && len(slices.DeleteFunc(files, isOff)) == 0 {
+			r.Problem = fmt.Sprintf("the head has the address %s of the gateway, and no interface forwards packets", *n.Gateway)
 		}
 		list = append(list, r)
 	}
