@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -70,8 +71,17 @@ func describeRollback(w *Written, before, inv *inventory.Inventory, r inventory.
 	uses := boothistory.Uses(inv, inv.Nodes())
 	for _, id := range r.Withdrawn {
 		line := "version " + id + " is rolled back"
-		if running := uses[id].Running; running != nil {
-			line += ", and stays on these nodes until their next installation: " + inventory.CompressHostlist(running)
+		use := uses[id]
+		leaving, pinned := use.Running, []string(nil)
+		if use.Pins() != "" {
+			leaving = use.Outdated
+			pinned = slices.DeleteFunc(slices.Clone(use.Running), func(name string) bool { return slices.Contains(leaving, name) })
+		}
+		if len(leaving) > 0 {
+			line += ", and stays on these nodes until their next installation: " + inventory.CompressHostlist(leaving)
+		}
+		if len(pinned) > 0 {
+			line += ". These nodes keep booting it as long as they are pinned: " + inventory.CompressHostlist(pinned)
 		}
 		lines = append(lines, line)
 	}

@@ -106,11 +106,25 @@ func (ch *fieldChanges) parse(field inventory.Field, key, value string) (any, er
 	if field.Type == reflect.TypeFor[netip.Addr]() {
 		value = ch.address(value)
 	}
+	if field.Type == reflect.TypeFor[netip.Prefix]() {
+		value = withPrefixLength(value)
+	}
 	v, err := field.Parse(value)
 	if err != nil {
 		return nil, inventory.Errorf(inventory.KindInvalid, ch.object, "", "%s: %v", key, err)
 	}
 	return v, nil
+}
+
+// withPrefixLength replaces the netmask in ADDRESS/NETMASK with its length. Other texts stay as they are.
+func withPrefixLength(text string) string {
+	base, mask, _ := strings.Cut(text, "/")
+	if addr, err := netip.ParseAddr(base); err == nil {
+		if bits, ok := prefixLength(mask, addr); ok {
+			return fmt.Sprintf("%s/%d", base, bits)
+		}
+	}
+	return text
 }
 
 // namesFile reports whether a value is @FILE for stdin, a path or an existing file. A password can begin with @, too.

@@ -42,6 +42,8 @@ var guessedActions = synonyms{
 	"show":   "info describe inspect cat view",
 }
 
+const runOnNodes = "ssh NODE, or for many nodes clush -bw @luna:GROUP COMMAND, or pdsh"
+
 // guessedCommands has the guesses after each command.
 var guessedCommands = map[string]synonyms{
 	"luna": {
@@ -55,20 +57,23 @@ var guessedCommands = map[string]synonyms{
 		"luna credential": "token cert certificate",
 		"luna network set NAME dhcp_range=FIRST-LAST": "dhcp configure",
 		"luna node list --unknown":                    "discover",
-		"clush or pdsh, which know Luna's groups":     "ssh exec",
+		runOnNodes:                                    "ssh exec",
 		"lpower NAME reset":                           "reboot restart",
 	},
 	"luna node": {
-		"lpower NAME status|on|off|reset":                     "power on off reset cycle shutdown",
-		"luna node redeploy NAME, or lpower NAME reset":       "reboot restart",
-		"luna node list --unknown, and then luna node assign": "discover",
-		"luna node list NAME|IP|MAC":                          "find search",
-		"luna node set NAME tags+=TAG":                        "tag",
-		"luna node set NAME group=GROUP":                      "move",
-		"luna node set NAME mac=MAC":                          "replace",
-		"luna node bmc NAME":                                  "sensors",
-		"luna events NAME":                                    "logs history",
-		"luna import FILE":                                    "import",
+		"lpower NAME status|on|off|reset":                               "power on off reset cycle shutdown",
+		"luna node redeploy NAME, or lpower NAME reset":                 "reboot restart",
+		"luna node list --unknown, and then luna node assign":           "discover",
+		"luna node list NAME|IP|MAC":                                    "find search",
+		"luna node set NAME tags+=TAG":                                  "tag",
+		"luna node set NAME group=GROUP":                                "move",
+		"luna node set NAME mac=MAC":                                    "replace",
+		"luna node bmc NAME":                                            "sensors",
+		"luna events NAME":                                              "logs history",
+		runOnNodes:                                                      "ssh exec shell run",
+		"luna node set NAME maintenance=REASON; for jobs, use scontrol": "drain offline disable",
+		"luna node set NAME maintenance=; for jobs, use scontrol":       "undrain resume online enable",
+		"luna import FILE":                                              "import",
 	},
 	"luna osimage": {
 		"luna osimage versions NAME":      "history",
@@ -76,7 +81,8 @@ var guessedCommands = map[string]synonyms{
 		"luna osimage import NAME SOURCE": "pull",
 		"luna account add USER":           "syncuser",
 	},
-	"luna file": {"luna node sync NAME": "build push sync"},
+	"luna group": {runOnNodes: "ssh exec shell run", "luna node set %GROUP maintenance=REASON; for jobs, use scontrol": "drain"},
+	"luna file":  {"luna node sync NAME": "build push sync"},
 }
 
 // anotherImage is the advice for the osimage of a node. A change of its present group would reach all nodes of that group.

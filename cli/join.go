@@ -71,7 +71,8 @@ func join(ctx context.Context, s *session, r api.JoinRequest, limit time.Duratio
 	go func() { joined <- s.within(limit).Join(ctx, r) }() // ends with ctx at the latest
 	tick := time.NewTicker(joinPoll)
 	defer tick.Stop()
-	reported, member, admitted := "", false, false
+	var state, reported string
+	var member, admitted, ready bool
 	for {
 		select {
 		case err := <-joined:
@@ -87,15 +88,16 @@ func join(ctx context.Context, s *session, r api.JoinRequest, limit time.Duratio
 			if !member && !admitted {
 				return <-joined
 			}
-			return fmt.Errorf("this head was admitted but %s after %v: it goes on trying, see `luna head list`", reported, limit)
+			return fmt.Errorf("this head was admitted but %s after %v: it goes on trying, see `luna head list`", state, limit)
 		}
 		self, err := s.Self(ctx)
 		if err != nil {
 			continue
 		}
 		member = self.Member
-		state, ready := joinProgress(self)
-		if state != reported {
+		state, ready = joinProgress(self)
+		isPremature := ready && !admitted // the admission adds further entries to the log
+		if state != reported && !isPremature {
 			s.note("head '%s' %s", self.Name, state)
 			reported = state
 		}

@@ -104,7 +104,11 @@ func enter(ctx context.Context, s *session, name string, command []string) error
 		}
 		return refusef("osimage", name, "its directory %s is not on this machine: %s", img.Path, remedy)
 	}
-	fmt.Fprintf(s.stdout(), "IMAGE PATH: %s\n", img.Path)
+	heading := s.cmd.ErrOrStderr() // the output of the command can then go to a file
+	if s.cmd.Name() == "lchroot" || s.DryRun {
+		heading = s.stdout() // as in Luna 1.2
+	}
+	fmt.Fprintf(heading, "IMAGE PATH: %s\n", img.Path)
 	if doubt := doubtOfTree(img); doubt != "" {
 		s.warn("%s. Get its changes before you work here: luna osimage unpack %s", doubt, name)
 	}

@@ -132,7 +132,7 @@ func networkAdd(a *app) *cobra.Command {
 	}, "network", "network", func(_ context.Context, s *session, ch *fieldChanges) error {
 		if base == "" {
 			if ch.fields["network"] == nil {
-				return usagef("the following arguments are required: --network/-N")
+				return usagef("%s", lacksOptions(s.cmd, "--network/-N"))
 			}
 			return nil
 		}

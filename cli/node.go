@@ -88,9 +88,9 @@ names of the new nodes, one on each line.
 		Example: `  luna node add node[001-100] group=compute
   luna node add node001 group=compute mac=52:54:00:00:00:01 BOOTIF=10.30.0.7
   luna node add node[001-100] group=compute BOOTIF=10.30.1.1+ tags=gpu,rack7`,
-	}, "node", "", func(_ context.Context, _ *session, ch *fieldChanges) error {
+	}, "node", "", func(_ context.Context, s *session, ch *fieldChanges) error {
 		if _, given := ch.fields["group"]; !given {
-			return usagef("the following arguments are required: --group/-g")
+			return usagef("%s", lacksOptions(s.cmd, "--group/-g"))
 		}
 		ch.extend("tags", tags)
 		return interfaces.set(ch)

@@ -153,9 +153,9 @@ func osimageAdd(a *app) *cobra.Command {
 Scripts and disks also need dracut. Nodes can boot the osimage after luna osimage build.
 ` + aboutAssignments("osimage"),
 		Example: "  luna osimage add compute path=/opt/luna/os/compute",
-	}, "osimage", "", func(_ context.Context, _ *session, ch *fieldChanges) error {
+	}, "osimage", "", func(_ context.Context, s *session, ch *fieldChanges) error {
 		if _, given := ch.fields["path"]; !given {
-			return usagef("the following arguments are required: --path/-p")
+			return usagef("%s", lacksOptions(s.cmd, "--path/-p"))
 		}
 		return a.setTreePath(ch)
 	})

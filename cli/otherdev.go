@@ -51,7 +51,7 @@ func (n *connection) translate(ctx context.Context, s *session, ch *fieldChanges
 	_, connected := ch.fields["connected"]
 	switch adds := s.cmd.Name() == "add"; {
 	case adds && n.network == "" && !connected:
-		return usagef("the following arguments are required: --network/-N")
+		return usagef("%s", lacksOptions(s.cmd, "--network/-N"))
 	case adds && n.ip == "" && !connected:
 		return inventory.Errorf(inventory.KindInvalid, "otherdev", s.name, "IP needs to be specified")
 	case !s.given("ip") && n.network != "" && !adds: // only verify that the network exists

@@ -82,7 +82,7 @@ func describeAssignments(object string) string {
 	}
 	switch object {
 	case "group":
-		keys = append(keys, fact{"INTERFACE", "network of an interface, such as BOOTIF (the boot interface), BMC or ib0; INTERFACE-= deletes the interface"})
+		keys = append(keys, fact{"INTERFACE", "network of an interface, such as BOOTIF (the boot interface), BMC or ib0; INTERFACE= gives the group the interface without a network, and INTERFACE-= deletes it"})
 		for _, f := range inventory.FieldsOf("interface") {
 			keys = append(keys, fact{"INTERFACE." + f.Name, f.Doc})
 		}

@@ -123,7 +123,7 @@ func usageText(cmd *cobra.Command, err error) string {
 		return "only one of these options can be given: " + options(strings.Fields(m[1]))
 	}
 	if m := requiredOptions.FindStringSubmatch(text); m != nil {
-		return "the following arguments are required: " + options(strings.Split(m[1], `", "`))
+		return lacksOptions(cmd, options(strings.Split(m[1], `", "`)))
 	}
 	if name, unknown := strings.CutPrefix(text, "unknown flag: --"); unknown {
 		if hint := keyHint(cmd.Annotations[annotationKeys], name); hint != "" {
@@ -150,4 +150,13 @@ func optionName(f *pflag.Flag) string {
 		return "--" + f.Name
 	}
 	return "--" + f.Name + "/-" + f.Shorthand
+}
+
+// lacksOptions returns the message about missing options. If the usage line teaches keys in their place, these come first.
+func lacksOptions(cmd *cobra.Command, options string) string {
+	isNoKey := func(word string) bool { return !strings.Contains(word, "=") || strings.HasPrefix(word, "[") }
+	if keys := slices.DeleteFunc(strings.Fields(cmd.Use), isNoKey); len(keys) > 0 {
+		options = strings.Join(keys, " ") + " (or " + options + ")"
+	}
+	return "the following arguments are required: " + options
 }

@@ -73,7 +73,7 @@ the switch. An unknown machine then becomes the node that is configured for its 
   luna switch add switch[01-04] network=ipmi ip=10.31.253.21+`,
 	}, "switch", "", func(_ context.Context, s *session, ch *fieldChanges) error {
 		if ch.fields["network"] == nil || !s.given("ip") && ch.fields["ip"] == nil {
-			return usagef("the following arguments are required: --network/-N, --ip/-i")
+			return usagef("%s", lacksOptions(s.cmd, "--network/-N, --ip/-i"))
 		}
 		if ch.fields["ip"] == "" {
 			return inventory.Errorf(inventory.KindInvalid, "switch", s.name, "IP needs to be specified")

@@ -160,7 +160,7 @@ func (g *Group) CheckInterfaces() error {
 		}
 		for _, m := range link.Members {
 			if _, ok := links[m]; !ok || m == BMC {
-				return g.faulty(i.Name, "'%s' is not a network card of the group: add '%s' to the group, or remove '%s' from the members", m, m, m)
+				return g.faulty(i.Name, "'%s' is not a network card of the group: add it without a network, by writing %[1]s= in the same command, or remove it from the members", m)
 			}
 		}
 		if master := owner[i.Name]; master != "" && i.Name != BootIF && i.Network4+i.Network6 != 0 {
@@ -175,7 +175,7 @@ func (g *Group) CheckInterfaces() error {
 		}
 		below := InterfaceSettings{}.Resolve(link.Parent)
 		if _, ok := links[link.Parent]; link.Parent == BMC || !ok && (below.Parent != "" || below.Type == TypeBond || below.Type == TypeBridge) {
-			return g.faulty(i.Name, "its parent '%s' does not exist: add '%s' to the group", link.Parent, link.Parent)
+			return g.faulty(i.Name, "its parent '%s' does not exist: add it to the group, as in %[1]s= or %[1]s.members=CARD,CARD", link.Parent)
 		}
 	}
 	for _, i := range g.Interfaces {

@@ -238,7 +238,7 @@ type GroupSettings struct {
 	Version    *string `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the nodes boot; by default the newest version, or the promoted one of a staged osimage"`
 	KernOpts   string  `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage"`
 	SecureBoot *string `json:"secureboot" choices:"grub ipxe" since:"8" doc:"signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE"`
-	Disks      *string `json:"disks" text:"long" since:"8" doc:"disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID"`
+	Disks      *string `json:"disks" text:"long" since:"8" doc:"disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID, such as [{match: {transport: nvme}, partitions: [{mount: /scratch, filesystem: xfs}]}]"`
 }
 
 // Default scripts of groups, as in Luna 1.2: a node without a disk. The postscript appends DefaultFstab to /etc/fstab.

@@ -332,9 +332,13 @@ func jsonError(err error) string {
 		return fmt.Sprintf("%s is needed, not a JSON %s", kindNeeded(wrong.Type), wrong.Value)
 	}
 	text := err.Error()
-	if _, rest, ok := strings.Cut(text, "ParseAddr("); ok { // package netip does not export the error type
+	for _, parser := range [][2]string{ // package netip does not export its error types
+		{"ParsePrefix(", "a network: write the address and the prefix length, such as 10.30.0.0/16 or fd00:30::/64"},
+		{"ParseAddr(", "an IP address"},
+	} {
+		_, rest, _ := strings.Cut(text, parser[0])
 		if quoted, err := strconv.QuotedPrefix(rest); err == nil {
-			return "'" + strings.Trim(quoted, `"`) + "' is not an IP address"
+			return "'" + strings.Trim(quoted, `"`) + "' is not " + parser[1]
 		}
 	}
 	return strings.TrimPrefix(text, "json: ")

@@ -87,8 +87,8 @@ func TestDataAndFunctions(t *testing.T) {
 		"\ufeffa\r\n{{.Node.Name}}\r\n":          "a\nn2\n",
 		"":                                       "",
 		"a\n\n{{.Vars.cpus}}":                    `error: /f:3: the template fails for node 'n2': at <.Vars.cpus>: nothing has the name "cpus". Set vars.cpus=VALUE on the cluster, a group or a node`,
-		"a\n{{range .Nodes}}\n{{.Title}}{{end}}": `error: /f:3: the template fails for node 'n2': at <.Title>: there is no field Title in a Node`,
-		"{{$unused := .Nope}}":                   `error: /f:1: the template fails for node 'n2': at <.Nope>: there is no field Nope in the template's data`,
+		"a\n{{range .Nodes}}\n{{.Title}}{{end}}": `error: /f:3: the template fails for node 'n2': at <.Title>: there is no field Title in a Node. Its fields are Name, Hostname, Group, OSImage, IP, MAC, Switch, Port, Tags, Interfaces, Vars`,
+		"{{$unused := .Nope}}":                   `error: /f:1: the template fails for node 'n2': at <.Nope>: there is no field Nope in the template's data. Its fields are Cluster, Devices, Groups, Heads, Networks, Node, Nodes, Vars`,
 		"a\n{{if .Node}}":                        "error: /f:2: the template is invalid: unexpected EOF",
 	} {
 		if got := content(r, templateFile(text), "n2"); got != want {

@@ -2,8 +2,10 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -400,6 +402,29 @@ var reasons = strings.NewReplacer(
 	"in type *render.", "in a ", "in type render.", "in a ", "in type ", "in ", "started at "+mainName+":", "started in line ",
 )
 
+// fieldsHint returns the end of an error about a missing field, or "".
+func fieldsHint(reason string) string {
+	for _, value := range []any{Data{}, Node{}, Interface{}, Group{}, Machine{}, Network{}, Cluster{}} {
+		t := reflect.TypeOf(value)
+		if !strings.HasPrefix(reason, "can't evaluate field") || !strings.HasSuffix(reason, t.String()) {
+			continue
+		}
+		var names []string
+		for f := range t.Fields() {
+			if f.IsExported() {
+				names = append(names, f.Name)
+			}
+		}
+		for m := range reflect.PointerTo(t).Methods() {
+			if m.Name != "String" {
+				names = append(names, m.Name)
+			}
+		}
+		return ". Its fields are " + strings.Join(names, ", ")
+	}
+	return ""
+}
+
 // variableHint returns the end of an error about a missing variable, or "".
 func variableHint(action, reason string) string {
 	_, name, _ := strings.Cut(action, ".Vars.")
@@ -418,7 +443,7 @@ func (s *source) explain(err error, culprit string) error {
 	reason := err.Error()
 	if m := errorRE.FindStringSubmatch(reason); m != nil {
 		place = place + ":" + m[1]
-		reason = fmt.Sprintf("%.300s", reasons.Replace(m[3])) + counterpart(m[3]) + variableHint(m[2], m[3])
+		reason = fmt.Sprintf("%.300s", reasons.Replace(m[3])) + cmp.Or(counterpart(m[3]), fieldsHint(m[3])) + variableHint(m[2], m[3])
 		if m[2] != "" {
 			reason = fmt.Sprintf("at <%.60s>: %s", m[2], reason)
 		}
