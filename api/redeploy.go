@@ -14,6 +14,7 @@ import (
 
 	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/internal/node/maintenance"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -51,6 +52,8 @@ type Deployment struct {
 	HostKeys   []string   `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
 	ImageKeys  bool       `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage"`
 	Standing   *Standing  `json:"standing,omitempty" doc:"results of earlier rollouts. The field is missing until all heads can store them"`
+
+	Interfaces *nodesync.Interfaces `json:"interfaces,omitempty" doc:"to compare with those of the node; missing if there is nothing to compare"`
 }
 
 // Kexec has the values of the boot script for a node that starts its kernel by kexec.

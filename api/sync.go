@@ -27,11 +27,30 @@ type (
 	SyncChange = nodesync.SyncChange
 	// SyncReceipt tells the heads which files and accounts a sync has given to a node.
 	SyncReceipt = nodesync.Receipt
+	// Survey tells the heads which configured network cards a running node lacks.
+	Survey = nodesync.Survey
 )
 
 // SyncBackend records the results of syncs. It is an optional part of a [Backend].
 type SyncBackend interface {
 	RecordSyncs(ctx context.Context, receipts []SyncReceipt) error
+}
+
+// recorder passes records to the backend of a request, which may not support them.
+type recorder struct{}
+
+func (recorder) RecordSyncs(ctx context.Context, receipts []SyncReceipt) error {
+	if b, ok := backend(ctx).(SyncBackend); ok {
+		return b.RecordSyncs(ctx, receipts)
+	}
+	return inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot record syncs")
+}
+
+func (recorder) RecordSurveys(ctx context.Context, surveys []Survey) error {
+	if b, ok := backend(ctx).(nodesync.Recorder); ok {
+		return b.RecordSurveys(ctx, surveys)
+	}
+	return inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot record missing interfaces")
 }
 
 // addReceipts gives a receipt to each node whose recorded files differ from those in its setup.
@@ -91,15 +110,11 @@ func syncRoutes(s *server) {
 		}
 		return setups, err
 	}
-	record := func(ctx context.Context, receipts []SyncReceipt) error {
-		b, ok := backend(ctx).(SyncBackend)
-		if !ok {
-			return inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot record syncs")
-		}
-		return b.RecordSyncs(ctx, receipts)
-	}
 	on(s, RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]SyncReceipt]) (*none, error) {
-		return &none{}, record(ctx, in.Body)
+		return &none{}, recorder{}.RecordSyncs(ctx, in.Body)
+	})
+	on(s, RoleOperator, "POST", "/v1/surveys", "Record which configured network cards running nodes lack", func(ctx context.Context, in *body[[]Survey]) (*none, error) {
+		return &none{}, recorder{}.RecordSurveys(ctx, in.Body)
 	})
 	on(s, RoleAdmin, "GET", "/v1/nodes/{name}/setup", "Show the files and accounts of nodes, with their secrets", func(ctx context.Context, in *struct {
 		Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
@@ -135,7 +150,7 @@ func syncRoutes(s *server) {
 				progress(JobEvent{Phase: phaseSync, Message: text})
 			}
 			done := func(result SyncResult) { progress(JobEvent{Phase: phaseSync, Sync: &result}) }
-			if err := nodesync.RunRecorded(ctx, setups, login, r, record, done); err != nil {
+			if err := nodesync.RunRecorded(ctx, setups, login, r, recorder{}, done); err != nil {
 				progress(JobEvent{Phase: phaseSync, Message: SyncNotRecorded + err.Error()})
 			}
 			progress(JobEvent{Phase: JobDone})
@@ -151,6 +166,11 @@ const SyncNotRecorded = "the heads have not recorded the sync, so they still lis
 // RecordSyncs tells the heads which files and accounts a sync has given to nodes.
 func (c *Client) RecordSyncs(ctx context.Context, receipts []SyncReceipt) error {
 	return c.do(ctx, "POST", "/v1/syncs", receipts, nil)
+}
+
+// RecordSurveys tells the heads which configured network cards running nodes lack.
+func (c *Client) RecordSurveys(ctx context.Context, surveys []Survey) error {
+	return c.do(ctx, "POST", "/v1/surveys", surveys, nil)
 }
 
 // Setups returns the files and accounts of the selected nodes.

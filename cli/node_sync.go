@@ -147,7 +147,7 @@ func (o *syncing) sync(ctx context.Context, s *session, progress func(api.JobEve
 		progress(api.JobEvent{Message: text})
 	}
 	done := func(r api.SyncResult) { progress(api.JobEvent{Sync: &r}) }
-	if err := nodesync.RunRecorded(ctx, setups, login, o.SyncRequest, s.RecordSyncs, done); err != nil {
+	if err := nodesync.RunRecorded(ctx, setups, login, o.SyncRequest, s, done); err != nil {
 		progress(api.JobEvent{Message: api.SyncNotRecorded + err.Error()})
 	}
 	return nil

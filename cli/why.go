@@ -2,10 +2,17 @@ package cli
 
 import (
 	"context"
+	"slices"
+	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/rollout"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/nodesync"
 )
 
 func whyCommand(a *app) *cobra.Command {
@@ -20,7 +27,8 @@ problems of the cluster, the worst first: also unknown machines and heads.
 
 The heads observe the requests of the machines, the reports of the installer, the
 switches, the BMCs and the answers to pings. docs/reference/diagnosis.md lists all
-causes that the heads recognize.
+causes that the heads recognize. If your SSH keys admit you as root, the command also
+looks whether the named nodes have their configured interfaces.
 
 Exit status: 0 no problem is known, 1 there are problems, 2 wrong usage or no answer of
 a head, 255 a node does not exist.
@@ -31,6 +39,7 @@ a head, 255 a node does not exist.
   luna why @rack6 -o json`,
 		Args: cobra.ArbitraryArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
+			surveyNodes(ctx, s)
 			findings, notes, err := s.WhyWithNotes(ctx, s.name)
 			if err != nil {
 				return noAnswer(ctx, err)
@@ -48,4 +57,36 @@ a head, 255 a node does not exist.
 	}
 	out.list(c)
 	return c
+}
+
+// surveyTimeout limits the logins of luna why.
+const surveyTimeout = 4 * time.Second
+
+// surveyNodes brings the heads up to date about the missing cards of the named nodes. Without the role or the SSH keys for that, the
+// heads answer with what they know.
+func surveyNodes(ctx context.Context, s *session) {
+	if s.name == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	head := s.within(surveyTimeout)
+	nodes, err := head.Deployments(ctx, s.name, false)
+	if err != nil {
+		return
+	}
+	nodes = slices.DeleteFunc(nodes, func(d api.Deployment) bool {
+		return d.Interfaces == nil || d.Netboot != "" || !nodestate.MayRun(d.State)
+	})
+	if len(nodes) == 0 {
+		return
+	}
+	login := sync.OnceValues(func() (*nodesync.Login, error) { return nodesync.NewLogin(ctx, nil, "") })
+	cluster := &rollout.Remote{Head: head, Login: login, Port: nodesync.DefaultPort}
+	defer logOut(cluster)
+	var all sync.WaitGroup
+	for _, d := range nodes {
+		all.Go(func() { _, _ = cluster.LogIn(ctx, d) })
+	}
+	all.Wait()
 }

@@ -401,6 +401,16 @@ var furtherRules = []rule{
 		},
 	},
 	{
+		name: "missing-interface", further: true, node: lacksCard, fields: "group interfaces osimage version withdrawn kernopts",
+		heading: "a configured interface is missing",
+		cause:   "{problem}. The card has another name, has failed, or has no driver in the osimage",
+		remedies: remedies{
+			try("luna node show {node}", "compare the configured interfaces with the cards of the machine"),
+			try("luna group set {group} -i OLD --rename NEW", "if the card has another name on all nodes: rename the interface, which keeps its addresses"),
+			try("luna node sync {nodes}", "after a repair: look at the interfaces again"),
+		},
+	},
+	{
 		name: "failed-command", further: true, node: hasProblems,
 		heading: "a step of the boot reported an error",
 		cause:   "an error did not stop the boot: {problem}",

@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/golden"
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
@@ -282,6 +283,10 @@ var scenes = []scene{
 	{rule: "bmc-silent", state: api.NodeUp, facts: power(api.PowerResult{Node: "node001", Head: "h1", Silent: true, Error: "the BMC does not answer: there is no machine at 10.31.0.1: check the cable and the address"})},
 	{rule: "bmc-error", state: api.NodeUp, facts: power(api.PowerResult{Node: "node001", Head: "h1", Error: "the BMC refuses user and password: 10.31.0.1 has another password for user \"ladmin\""})},
 	{rule: "failed-command", state: api.NodeUp, reports: []inventory.Status{{Stage: boot.StageSuccess, Run: "r", Number: 1, Problems: []string{"postscript: line 3: grub2-install /dev/sda: exit 127"}}}},
+	{rule: "missing-interface", state: api.NodeUp, reports: []inventory.Status{{
+		Stage: boot.StageSuccess, Run: "r", Number: 1,
+		Problems: []string{"interface ib0 is missing: the node has only eno1, ibp65s0"}, Topics: []problem.Topic{{Kind: problem.Card, Subject: "ib0"}},
+	}}},
 	{rule: "failed-setup", state: api.NodeUp, reports: []inventory.Status{{Stage: boot.StageSuccess, Run: "r", Number: 1, Problems: []string{"file /etc/motd: the head cannot render the file"}}}},
 	{rule: "never-installed", state: api.NodeUp, selected: []string{"node001"}, reports: []inventory.Status{{Up: true, UpSince: now.Add(-time.Minute)}}},
 	{rule: "shared-port", state: api.NodeUp, document: `{"nodes": {"node001": {"switch": "sw1", "port": "7"}, "node002": {"switch": "sw1", "port": "7"}}}`},

@@ -10,10 +10,10 @@ import (
 
 const showGroupLog = "luna log group/{group} --diff"
 
-// problems returns the errors with files and accounts, or all other errors. A failed stage has its own finding.
-func (n *node) problems(ofSetup bool) (*match, []problem.Problem) {
+// problems returns the errors of some kinds. A failed stage has its own finding.
+func (n *node) problems(counts func(problem.Kind) bool) (*match, []problem.Problem) {
 	all := problem.Join(n.status.Problems, n.status.Topics)
-	all = slices.DeleteFunc(all, func(p problem.Problem) bool { return p.Kind.IsOfSetup() != ofSetup })
+	all = slices.DeleteFunc(all, func(p problem.Problem) bool { return !counts(p.Kind) })
 	if n.status.Failed || len(all) == 0 {
 		return nil, nil
 	}
@@ -22,7 +22,7 @@ func (n *node) problems(ofSetup bool) (*match, []problem.Problem) {
 }
 
 func lacksSetup(n *node) *match {
-	m, all := n.problems(true)
+	m, all := n.problems(problem.Kind.IsOfSetup)
 	for _, p := range all {
 		if p.Kind == problem.File || p.Kind == problem.Template {
 			m.paths = append(m.paths, p.Subject)
@@ -35,8 +35,13 @@ func lacksSetup(n *node) *match {
 	return m
 }
 
+func lacksCard(n *node) *match {
+	m, _ := n.problems(func(k problem.Kind) bool { return k == problem.Card })
+	return m
+}
+
 func hasProblems(n *node) *match {
-	m, all := n.problems(false)
+	m, all := n.problems(func(k problem.Kind) bool { return !k.IsOfSetup() && k != problem.Card })
 	for _, p := range all {
 		if script, _ := p.Command(); script != "" {
 			m.fields += " osimage version withdrawn " + script

@@ -265,6 +265,9 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 			learnFromPlan(tx, r)
 		}
 	}
+	for _, r := range c.Cards {
+		recordCards(tx, r)
+	}
 	for _, s := range c.Sightings {
 		recordSighting(tx, s)
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -59,6 +60,7 @@ func objectStories() []string {
 		"1h follow:1 follow follow:2 1h full-pack full-pack follow:1 withdraw 1h follow:1",
 		"bare-pack full-pack bare-pack", // a version gains a comment and a package list, and keeps them
 		"hardware 1h hardware -2h hardware 3h full-status delete add full-status hardware",
+		"cards begin success cards cards no-cards cards 1s no-cards",
 	}
 }
 
@@ -136,6 +138,9 @@ func (a *storyActor) objectCommands(version string) map[string]inventory.Command
 	hardware := filled[inventory.HardwareRecord]()
 	hardware.Node = n.ID
 	hardware.Since = a.now
+	noCards := inventory.CardRecord{Node: n.ID, Reported: a.now}
+	cards := noCards
+	cards.Problems, cards.Topics = []string{"interface ib0 is missing"}, []problem.Topic{{Kind: problem.Card, Subject: "ib0"}}
 	status := filled[inventory.NodeStatus]()
 	status.Name = "n2" // the ID has priority
 	status.Node = n.ID
@@ -178,6 +183,8 @@ func (a *storyActor) objectCommands(version string) map[string]inventory.Command
 		"follow":        a.packAfter(version),
 		"full-pack":     a.fullPack(),
 		"bare-pack":     generator{}.publish("00000000000000ff", "compute", a.now),
+		"cards":         inventory.RecordStatus{Cards: []inventory.CardRecord{cards}},
+		"no-cards":      inventory.RecordStatus{Cards: []inventory.CardRecord{noCards}},
 		"hardware":      inventory.RecordStatus{Hardware: []inventory.HardwareRecord{hardware}},
 		"old-up":        inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n1", Status: oldAnswer}}},
 		"full-status":   inventory.RecordStatus{Statuses: []inventory.NodeStatus{status}},

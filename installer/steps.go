@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/installer/internal/disks"
+	"github.com/clustervision/luna/installer/internal/hardware"
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/script"
@@ -191,6 +192,7 @@ func (in *installation) configure(ctx context.Context) error {
 	in.host.SetHostname(in.plan.Hostname)
 	p, bootIF := in.systemNetwork()
 	problems, err := system.Configure(in.target.Path, p, bootIF, in.log)
+	problems = append(problems, hardware.MissingCards("/", p.Interfaces, bootIF.Name)...)
 	for _, p := range problems {
 		in.log.Warn("a setting has no effect", "problem", p.Text)
 		in.begun.problem(shortened(p, script.MaxProblem))

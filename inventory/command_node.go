@@ -3,6 +3,8 @@ package inventory
 import (
 	"net/netip"
 	"time"
+
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // RecordStatus stores the stages that nodes reported. Unknown nodes are ignored.
@@ -14,9 +16,19 @@ type RecordStatus struct {
 	Sent []SentRecord `json:"sent,omitempty" since:"10"`
 	// Sightings has the addresses at which machines have answered.
 	Sightings []Sighting `json:"sightings,omitempty" since:"10"`
+	// Cards has the nodes whose missing network cards have changed.
+	Cards []CardRecord `json:"cards,omitempty" since:"11"`
 }
 
 func (c RecordStatus) Validate() error { return nil }
+
+// CardRecord has all problems about the missing network cards of a running node.
+type CardRecord struct {
+	Node     ID              `json:"node"`
+	Reported time.Time       `json:"reported"` // Status.Time of the boot
+	Problems []string        `json:"problems,omitempty"`
+	Topics   []problem.Topic `json:"topics,omitempty"`
+}
 
 // NodeStatus is a Status with the name of the node.
 type NodeStatus struct {

@@ -76,6 +76,7 @@ const (
 	FormatVersionContents = 11 // an image version has a comment and a list of its packages
 	FormatMaintenance     = 11 // a node can be in maintenance
 	FormatUnplugged       = 11 // the address of an unbooted or unplugged machine waits for no head
+	FormatMissingCards    = 11 // the heads record the interfaces that a running node lacks, and those that it had before a turn
 	FormatFirmwareLeases  = 11 // the old addresses of a machine that starts a netboot entry end with its DHCP request
 )
 

@@ -106,6 +106,8 @@ type Attempt struct {
 	SSH      bool     `json:"ssh,omitempty"`
 	Login    bool     `json:"login,omitempty" since:"10"`
 	Problems []string `json:"problems,omitempty"`
+	// Interfaces are the configured interfaces that the node had before its first turn since a good result.
+	Interfaces []string `json:"interfaces,omitempty" since:"11"`
 	// Keys is the digest of the SSH keys with which a rollout has last logged in. Only --overrule deletes it.
 	Keys string `json:"keys,omitempty" since:"10"`
 

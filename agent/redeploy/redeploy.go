@@ -46,7 +46,7 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 		_, noBMC := power.BMC(inv, n)
 		d := api.Deployment{
 			State: api.NodeState{Name: n.Name}, LocalBoot: inv.BootsLocally(n), Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
-			MACs: ssh.MACs, Hostname: ssh.Hostname, Address: ssh.Address, HostKeys: ssh.HostKeys, ImageKeys: ssh.ImageKeys,
+			MACs: ssh.MACs, Hostname: ssh.Hostname, Address: ssh.Address, HostKeys: ssh.HostKeys, ImageKeys: ssh.ImageKeys, Interfaces: ssh.Interfaces,
 		}
 		if _, wanted := nodesync.WantedAddress(inv, n); wanted != ssh.Address && !d.LocalBoot {
 			d.Address, d.OldAddress = wanted, ssh.Address
@@ -149,6 +149,21 @@ func (s *Steps) RecordSyncs(ctx context.Context, receipts []api.SyncReceipt) err
 		if n, exists := inv.Node(r.Node); exists {
 			c.Sent = append(c.Sent, inventory.SentRecord{Node: n.ID, Part: inventory.SentSync, Boot: r.Boot, Digests: inventory.Digests{Files: r.Files}})
 		}
+	}
+	return s.mesh.Do(ctx, s.mesh.Self(), c)
+}
+
+// RecordSurveys stores the missing cards as problems of the present boots, if they have changed.
+func (s *Steps) RecordSurveys(ctx context.Context, surveys []api.Survey) error {
+	inv := s.mesh.View()
+	var c inventory.RecordStatus
+	for _, survey := range surveys {
+		if r, isNews := nodesync.RecordOf(inv, survey); isNews {
+			c.Cards = append(c.Cards, r)
+		}
+	}
+	if c.Cards == nil {
+		return nil
 	}
 	return s.mesh.Do(ctx, s.mesh.Self(), c)
 }

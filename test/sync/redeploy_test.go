@@ -74,7 +74,10 @@ func (m *machine) restart(ctx context.Context, how string) (err error) {
 	if err != nil || read(m.root+"/etc/broken") != "" { // a broken system answers pings, but starts no services
 		return err
 	}
-	return m.start(ctx, m.c.head, "host", "no")
+	if script := read(m.root + "/etc/boot-script"); script != "" {
+		err = m.Command(ctx, "sh", "-c", script).Run()
+	}
+	return errors.Join(err, m.start(ctx, m.c.head, "host", "no"))
 }
 
 // startLoaded runs the installer with the command line and the token that kexec has received.

@@ -62,6 +62,7 @@ func (r *rollout) wishes(ctx context.Context, open []*node) []api.TurnWish {
 		w := api.TurnWish{Node: n.Node, System: s.System, Reported: n.api.State.Reported, Restart: n.action == restart}
 		w.SSH = n.access.hasSSH()
 		w.Login = n.access.hasLogin
+		w.Interfaces = n.access.survey.Present
 		if !w.SSH {
 			w.PeerSSH = n.hasLostSSH() || peers.answer(ctx, s.Peers)
 		}

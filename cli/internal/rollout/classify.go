@@ -235,7 +235,7 @@ func (n *node) rank() int {
 		return 0
 	case n.api.Standing.Failure != "", n.wasOverruled:
 		return 4
-	case !nodestate.MayRun(s), s.Incomplete != "":
+	case !nodestate.MayRun(s), s.Incomplete != "", n.access.survey.Missing != nil:
 		return 3
 	case s.Version == n.api.Wanted:
 		return 1

@@ -79,15 +79,15 @@ func (s *stoppable) Deployments(ctx context.Context, nodes string, kexec bool, a
 	return all, err
 }
 
-func (s *stoppable) LogIn(ctx context.Context, d api.Deployment) error {
+func (s *stoppable) LogIn(ctx context.Context, d api.Deployment) (api.Survey, error) {
 	if s.noKey {
-		return errors.New("no SSH key")
+		return api.Survey{}, errors.New("no SSH key")
 	}
 	return s.process.LogIn(ctx, d)
 }
 
 func (s *stoppable) Reboot(ctx context.Context, d api.Deployment) error {
-	if err := s.LogIn(ctx, d); err != nil {
+	if _, err := s.LogIn(ctx, d); err != nil {
 		return err
 	}
 	s.order(d.State.Name, "reboot")

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
@@ -17,10 +18,11 @@ const testCheck = "check"
 // examination is the result of the tests of an installed node.
 type examination struct {
 	hasSSH, hasLogin bool
+	survey           api.Survey
 	lack             *failure // nil: the node is healthy
 }
 
-// examine tests an installed node, in this order: its reports, its SSH server, the login, --check and the workload manager.
+// examine tests an installed node, in this order: its reports, its SSH server, the login, its interfaces, --check and the workload manager.
 func (o Options) examine(ctx context.Context, c Cluster, d api.Deployment, health nodestate.Health) (e examination) {
 	reach := c.Reach(ctx, d)
 	e.hasSSH = reach == nodesync.Answers
@@ -31,12 +33,16 @@ func (o Options) examine(ctx context.Context, c Cluster, d api.Deployment, healt
 		return e
 	}
 	if e.hasSSH {
-		err := c.LogIn(ctx, d)
+		var err error
+		e.survey, err = c.LogIn(ctx, d)
 		e.hasLogin = err == nil
 		if err != nil && health.Login {
 			e.lack = &failure{kind: unhealthy, test: canary.TestLogin, reason: "installed, but root can no longer log in: " + err.Error()}
 			return e
 		}
+	}
+	if e.lack = lackOfInterface(e.survey, health); e.lack != nil {
+		return e
 	}
 	if err := o.check(ctx, c, d); err != nil {
 		e.lack = &failure{kind: unhealthy, test: testCheck, reason: "the check has failed: " + err.Error()}
@@ -50,6 +56,19 @@ func (o Options) examine(ctx context.Context, c Cluster, d api.Deployment, healt
 		e.lack = &failure{kind: kindOf(isFinal), test: canary.TestScheduler, reason: err.Error()}
 	}
 	return e
+}
+
+// lackOfInterface fails a node that has lost an interface. No failure is final, because some drivers load late.
+func lackOfInterface(s api.Survey, health nodestate.Health) *failure {
+	for _, name := range s.Absent {
+		if slices.Contains(health.Interfaces, name) {
+			return &failure{kind: unhealthy, reason: "installed, but since the restart, " + problem.OfCard(name, s.Cards).Text}
+		}
+	}
+	if s.IsEarly {
+		return &failure{kind: unhealthy, reason: "installed, but the system still waits for interface " + s.Absent[0]}
+	}
+	return nil
 }
 
 func kindOf(isFinal bool) failureKind {
@@ -80,6 +99,7 @@ func (t *turn) lacks(ctx context.Context) *failure {
 	t.record.SSH = e.hasSSH
 	t.record.Login = e.hasLogin
 	t.lack = e.lack
+	t.survey = e.survey
 	return e.lack
 }
 

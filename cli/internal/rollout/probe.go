@@ -18,6 +18,7 @@ import (
 type access struct {
 	reach    nodesync.Reach
 	hasLogin bool
+	survey   api.Survey
 	stranger error // the login has reached another machine
 
 	state    string
@@ -64,7 +65,8 @@ func (r *rollout) tryAccess(ctx context.Context, n *node) access {
 	if !a.hasSSH() {
 		return a
 	}
-	err := r.cluster.LogIn(ctx, n.api)
+	survey, err := r.cluster.LogIn(ctx, n.api)
+	a.survey = survey
 	a.hasLogin = err == nil
 	if errors.Is(err, nodesync.ErrOtherMachine) {
 		a.stranger = err
@@ -99,7 +101,11 @@ func (p *peers) showRightKeys(ctx context.Context, n *node) bool {
 			return false
 		}
 		all, err := p.cluster.Deployments(ctx, peer.Name, false, inventory.Aim{}) // has the host keys
-		return err == nil && len(all) == 1 && p.cluster.LogIn(ctx, all[0]) == nil
+		if err != nil || len(all) != 1 {
+			return false
+		}
+		_, err = p.cluster.LogIn(ctx, all[0])
+		return err == nil
 	})
 }
 

@@ -85,6 +85,21 @@ const (
 )
 
 var stories = map[string]func(w *world){
+	"a lost card stops at the canary, also in a repeated command": func(w *world) {
+		w.pack("card")
+		w.expect("*", with(""), "n1 reset", "failed .*interface ib0 is missing: the node has only eno1. pending pending; the canary n1 has failed")
+		w.expect("n1", with(""), "", "failed .*interface ib0 is missing.*")
+		w.expect("*", with("force"), "n1 reset", n1Fails)
+		w.pack("")
+		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
+	},
+	"a card that was missing before is a warning": func(w *world) {
+		w.pack("card")
+		w.powerOn(w.hosts...)
+		w.pack("card")
+		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed.* redeployed.* redeployed.*")
+		w.expectText("warning: interface ib0 is missing")
+	},
 	"a lockout, a failed command and a rejection by Slurm stop at the canary": func(w *world) {
 		w.pack("login")
 		w.expect("*", with(""), "n1 reset", "failed .*root can no longer log in: permission denied.* pending pending; the canary n1 has failed")

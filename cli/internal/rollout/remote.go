@@ -117,18 +117,23 @@ func (r *Remote) Reach(ctx context.Context, d api.Deployment) nodesync.Reach {
 	return nodesync.Knock(ctx, netip.AddrPortFrom(setupOf(d).Address, uint16(r.Port)))
 }
 
-// LogIn implements Cluster.
-func (r *Remote) LogIn(ctx context.Context, d api.Deployment) error {
+// LogIn implements Cluster. It also tells the heads about missing cards, so that other administrators see them.
+func (r *Remote) LogIn(ctx context.Context, d api.Deployment) (api.Survey, error) {
 	defer r.slot()()
 	login, err := r.Login()
 	if err != nil {
-		return err
+		return api.Survey{}, err
 	}
-	err = login.Try(ctx, setupOf(d), r.Port)
+	survey, err := login.Try(ctx, setupOf(d), r.Port)
 	if errors.Is(err, nodesync.ErrKeysRefused) { // its advice is for a sync
-		return errors.New("the node refuses your SSH keys. Check PermitRootLogin of its sshd, and the keys of root")
+		return survey, errors.New("the node refuses your SSH keys. Check PermitRootLogin of its sshd, and the keys of root")
 	}
-	return err
+	if survey.IsFinal() && !r.Head.DryRun {
+		ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+		defer cancel()
+		_ = r.Head.RecordSurveys(ctx, []api.Survey{survey}) // the next login tries again
+	}
+	return survey, err
 }
 
 // Keys implements Cluster.
@@ -142,6 +147,7 @@ func (r *Remote) Keys() string {
 
 func setupOf(d api.Deployment) nodesync.NodeSetup {
 	n := nodesync.NodeSetup{Name: d.State.Name, Hostname: d.Hostname, Address: cmp.Or(d.OldAddress, d.Address), MACs: d.MACs, HostKeys: d.HostKeys, ImageKeys: d.ImageKeys}
+	n.Interfaces = d.Interfaces
 	if n.MACs == nil && d.MAC != "" { // from an older head
 		n.MACs = []string{d.MAC}
 	}

@@ -81,8 +81,8 @@ type Cluster interface {
 	Reboot(ctx context.Context, d api.Deployment) error
 	// Reach connects to the SSH server of the node.
 	Reach(ctx context.Context, d api.Deployment) nodesync.Reach
-	// LogIn logs in as root, and logs out again.
-	LogIn(ctx context.Context, d api.Deployment) error
+	// LogIn logs in as root, and compares the interfaces of the node with the configured ones.
+	LogIn(ctx context.Context, d api.Deployment) (api.Survey, error)
 	// Keys returns a digest of the public SSH keys for LogIn, or "".
 	Keys() string
 	Check(ctx context.Context, d api.Deployment, command string) error

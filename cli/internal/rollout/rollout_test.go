@@ -168,8 +168,8 @@ func (s *site) Reach(_ context.Context, d api.Deployment) (reach nodesync.Reach)
 	return reach
 }
 
-func (s *site) LogIn(_ context.Context, d api.Deployment) error {
-	return s.on(d.State.Name, func(m *machine) error {
+func (s *site) LogIn(_ context.Context, d api.Deployment) (api.Survey, error) {
+	return api.Survey{}, s.on(d.State.Name, func(m *machine) error {
 		if m.replaced {
 			return nodesync.ErrOtherMachine
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -67,6 +68,7 @@ type turn struct {
 
 	record      api.TurnResult // for the heads; without an Outcome, they get nothing
 	lack        *failure       // from the last test
+	survey      api.Survey     // from the last test
 	mustRestart bool           // in a further turn
 }
 
@@ -144,6 +146,12 @@ func (t *turn) succeed(first api.NodeState) {
 	}
 	for problem := range strings.Lines(now.Incomplete) {
 		t.Notes = append(t.Notes, "an old problem remains: "+strings.TrimSpace(problem))
+	}
+	for _, missing := range nodesync.ProblemsOf(t.survey) {
+		t.Notes = append(t.Notes, missing.Text)
+		if t.Canary { // in time for Ctrl-C, if the name is wrong on all nodes
+			t.tell("warning: " + missing.Text)
+		}
 	}
 }
 

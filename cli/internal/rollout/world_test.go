@@ -743,7 +743,7 @@ func (p *process) Power(_ context.Context, node, do string) (string, error) {
 }
 
 func (p *process) overSSH(ctx context.Context, d api.Deployment, method, kexec string) error {
-	if err := p.LogIn(ctx, d); err != nil {
+	if _, err := p.LogIn(ctx, d); err != nil {
 		return err
 	}
 	h := p.host(d.State.Name)
@@ -780,16 +780,20 @@ func (p *process) Reach(ctx context.Context, d api.Deployment) (reach nodesync.R
 	return reach
 }
 
-func (p *process) LogIn(ctx context.Context, d api.Deployment) (err error) {
+func (p *process) LogIn(ctx context.Context, d api.Deployment) (survey api.Survey, err error) {
 	p.locked(func() {
 		switch h := p.host(d.State.Name); {
 		case ctx.Err() != nil, !h.hasSSH():
 			err = errors.New("connection refused")
 		case h.has("login"):
 			err = errors.New("permission denied")
+		case h.has("card"):
+			survey = api.Survey{Node: d.State.Name, Cards: []string{"eno1"}, Missing: []string{"ib0"}, Absent: []string{"ib0"}}
+		default:
+			survey = api.Survey{Node: d.State.Name, Cards: []string{"eno1", "ib0"}, Present: []string{"ib0"}}
 		}
 	})
-	return err
+	return survey, err
 }
 
 func (p *process) Keys() string { return "key" }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/tree"
+	"github.com/clustervision/luna/internal/install/netconf"
 	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // The number of seconds for which services wait for the boot interface, and for the other interfaces.
@@ -40,12 +40,6 @@ WantedBy=network-online.target
 //go:embed wait-online.sh
 var waitScript string
 
-// notAtBoot matches the params with which a manager does not start an interface at boot, or does not wait for it.
-var notAtBoot = lazyregexp.New(`(?im)^\s*(` +
-	`(RequiredForOnline|autoconnect|ONBOOT)\s*=\s*["']?(no|false|off|0)\b|` +
-	`(STARTMODE|ActivationPolicy|activation-mode)\s*[=:]\s*["']?(manual|off|hotplug|down|always-down)\b|` +
-	`optional:\s*(true|yes)\b)`)
-
 // writeWaitUnit makes network-online.target wait for the interfaces. The units of the managers are not sufficient: ifupdown and
 // network-scripts ignore the link, NetworkManager waits only a few seconds for it, and images often mask these units.
 func writeWaitUnit(t tree.Tree, p plan.Plan, booted network.Interface) error {
@@ -72,7 +66,7 @@ func waitArguments(all []*settings, booted network.Interface) (arguments []strin
 		}
 	}
 	for _, s := range all {
-		if notAtBoot.MatchString(s.Params) {
+		if netconf.IsOptional(s.Params) {
 			continue
 		}
 		name, _, _ := strings.Cut(s.Device, ":") // an alias such as eth0:1 is not a device

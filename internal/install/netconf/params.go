@@ -104,3 +104,12 @@ func ParseParams(manager, params string) (entries []Entry) {
 	}
 	return entries
 }
+
+// notAtBoot matches the params with which a manager does not start an interface at boot, or does not wait for it.
+var notAtBoot = lazyregexp.New(`(?im)^\s*(` +
+	`(RequiredForOnline|autoconnect|ONBOOT)\s*=\s*["']?(no|false|off|0)\b|` +
+	`(STARTMODE|ActivationPolicy|activation-mode)\s*[=:]\s*["']?(manual|off|hotplug|down|always-down)\b|` +
+	`optional:\s*(true|yes)\b)`)
+
+// IsOptional reports whether the params let a node boot without the interface.
+func IsOptional(params string) bool { return notAtBoot.MatchString(params) }

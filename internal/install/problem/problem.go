@@ -34,6 +34,7 @@ const (
 	Unknown        Kind = "unknown" // the whole text
 
 	BMC          Kind = "bmc"
+	Card         Kind = "card" // the name of the missing interface
 	Torrent      Kind = "torrent"
 	Microcode    Kind = "microcode"
 	Disks        Kind = "disks"
@@ -52,7 +53,7 @@ const (
 // the settings or the image demand. A kind of a later release counts, because nothing shows that it is harmless.
 func (k Kind) IsUnhealthy() bool {
 	switch k {
-	case BMC, Torrent, Microcode, Disks: // depend on the machine and its cables
+	case BMC, Card, Torrent, Microcode, Disks: // depend on the machine and its cables
 		return false
 	case BootLoader, Localhost, OldInstaller: // the running system may lack nothing
 		return false
@@ -102,6 +103,15 @@ func (t Topic) Command() (script, program string) {
 // OfInterface returns the problem of a setting that an interface does not get: the key of an option, or a line of the params.
 func OfInterface(name, setting, text string) Problem {
 	return New(Interface, name+partSeparator+setting, text)
+}
+
+// OfCard returns the problem of a configured interface that a node lacks.
+func OfCard(name string, cards []string) Problem {
+	const shown = 12
+	if len(cards) > shown {
+		cards = append(cards[:shown:shown], "...")
+	}
+	return New(Card, name, fmt.Sprintf("interface %s is missing: the node has only %s", name, strings.Join(cards, ", ")))
 }
 
 // OfMoreCommands returns the problem that stands for the further failed commands of a script.

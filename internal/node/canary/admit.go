@@ -217,11 +217,12 @@ func noKexec(t inventory.Trial, running string) string {
 // healthBefore returns what a node must not lose in its turn. What it had earlier counts only if a peer shows that the machine of the
 // administrator has a route and a key.
 func healthBefore(a inventory.Attempt, w TurnWish, f Facts) nodestate.Health {
-	h := nodestate.Health{Problems: a.Problems}
+	h := nodestate.Health{Problems: a.Problems, Interfaces: w.Interfaces}
 	wasLockedOut := a.Failure.Check == TestLogin
 	h.Login = w.Login || (a.Login && w.PeerLogin) || wasLockedOut
 	if storedState(a).MayBeBroken() {
 		h.SSH = w.SSH || a.SSH
+		h.Interfaces = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Interfaces, w.Interfaces))))
 		return h
 	}
 	h.SSH = w.SSH || (a.SSH && w.PeerSSH)
@@ -257,7 +258,7 @@ func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 }
 
 func healthOf(a inventory.Attempt) nodestate.Health {
-	return nodestate.Health{SSH: a.SSH, Login: a.Login, Problems: a.Problems}
+	return nodestate.Health{SSH: a.SSH, Login: a.Login, Problems: a.Problems, Interfaces: a.Interfaces}
 }
 
 // newAttempt returns the record of a turn that begins now. An earlier failure stays until the node is healthy.
@@ -272,7 +273,7 @@ func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f
 	a := inventory.Attempt{
 		Node: f.ID, Revision: last.Revision, Healthy: last.Healthy, Keys: last.Keys, Failure: last.Failure,
 		Began: l.Now, Reported: f.State.Reported, From: cmp.Or(f.State.Version, f.Restored), Restart: w.Restart, Change: f.Change,
-		SSH: h.SSH, Login: h.Login, Problems: h.Problems, Unwell: l.isUnwell(w, f),
+		SSH: h.SSH, Login: h.Login, Problems: h.Problems, Interfaces: h.Interfaces, Unwell: l.isUnwell(w, f),
 	}
 	if w.Login {
 		a.Keys = r.Keys

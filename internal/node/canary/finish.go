@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,7 +18,9 @@ const maxRemembered = 10
 func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 	a := l.attempt(f.ID)
 	if a.Rollout != r.Rollout { // the test of a current node needs no turn
-		if result.Outcome == OutcomeHealthy && !result.Restarted && l.move(f, passTest, a) {
+		hasPassed := result.Outcome == OutcomeHealthy && !result.Restarted
+		hasLostCard := len(common(a.Interfaces, nodesync.MissingCards(l.inv, f.ID))) > 0 // which a rollout without a login cannot see
+		if hasPassed && !hasLostCard && l.move(f, passTest, a) {
 			l.forgetBatchFailure(a.Failure.System, f.ID)
 		}
 		return

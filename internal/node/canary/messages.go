@@ -73,6 +73,8 @@ type TurnWish struct {
 
 	Login     bool `json:"login,omitempty" doc:"the rollout can log in to the node"`
 	PeerLogin bool `json:"peer_login,omitempty" doc:"the rollout can log in to another node in the group, or has the keys that the node has admitted before"`
+
+	Interfaces []string `json:"interfaces,omitempty" maxItems:"1000" doc:"configured interfaces that the node has"`
 }
 
 // The outcomes of a TurnResult.

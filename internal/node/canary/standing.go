@@ -121,6 +121,7 @@ func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 			usual = common(usual, p.Problems)
 		}
 		s.Health.Problems = slices.Concat(usual, a.Problems)
+		s.Health.Interfaces = nil // no restart has taken a card that is missing by now
 	}
 	return s
 }

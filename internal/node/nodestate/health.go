@@ -18,6 +18,8 @@ type Health struct {
 	SSH      bool     `json:"ssh,omitempty" doc:"the SSH server must answer; otherwise an answer to pings is enough"`
 	Login    bool     `json:"login,omitempty" doc:"root must be able to log in"`
 	Problems []string `json:"problems,omitempty" doc:"old problems, which the node may still have: lines of incomplete, and keys for their topics"`
+
+	Interfaces []string `json:"interfaces,omitempty" doc:"interfaces that the node must still have, as long as they are configured"`
 }
 
 // Lack returns why an installed node is not healthy, or "". isFinal reports that a longer wait cannot help. A problem is final only

@@ -196,6 +196,21 @@ hardware_addresses() {
 	return 0
 }
 
+# network_devices prints the names of the network interfaces. Only ip shows their alternative names.
+network_devices() {
+	for nic in /sys/class/net/*; do
+		[ -d "$nic" ] && [ "$nic" != /sys/class/net/lo ] || continue
+		if [ -e "$nic/device" ]; then echo "card ${nic##*/}"; else echo "virtual ${nic##*/}"; fi
+	done
+	ip -o link 2>/dev/null
+	return 0
+}
+
+waits_for_network() {
+	[ -d /run/systemd/system ] || return 1
+	case $(timeout 3 systemctl list-jobs luna-wait-online.service) in *luna-wait-online*) ;; *) return 1 ;; esac
+}
+
 # The operations of a redeployment.
 
 # cards MAC prints the PCI vendor and device of each network card with the address. The ports of a bond share an address.

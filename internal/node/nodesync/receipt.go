@@ -18,16 +18,22 @@ const partial = "partial"
 // recordTimeout limits the record of receipts, because a sync also works without a quorum.
 const recordTimeout = 5 * time.Second
 
-// RunRecorded is [Run], and passes the receipts of the nodes to record. The nodes count as partly synced from the start, because
-// the command may be killed. The error is that of record, and does not change the results.
-func RunRecorded(ctx context.Context, setups Setups, login *Login, r SyncRequest, record func(context.Context, []Receipt) error, done func(SyncResult)) error {
+// Recorder stores what a sync has done and seen.
+type Recorder interface {
+	RecordSyncs(ctx context.Context, receipts []Receipt) error
+	RecordSurveys(ctx context.Context, surveys []Survey) error
+}
+
+// RunRecorded is [Run], and passes the receipts and surveys to the heads. The nodes count as partly synced from the start, because
+// the command may be killed. The error is that of the receipts, and does not change the results.
+func RunRecorded(ctx context.Context, setups Setups, login *Login, r SyncRequest, heads Recorder, done func(SyncResult)) error {
 	store := func(receipts []Receipt) error {
 		if len(receipts) == 0 || r.DryRun {
 			return nil
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 		defer cancel()
-		return record(ctx, receipts)
+		return heads.RecordSyncs(ctx, receipts)
 	}
 	pending := map[string]Receipt{}
 	var begun, complete []Receipt
@@ -38,12 +44,17 @@ func RunRecorded(ctx context.Context, setups Setups, login *Login, r SyncRequest
 		}
 	}
 	_ = store(begun) // the second record reports a lasting error
-	Run(ctx, setups, login, r, func(result SyncResult) {
+	surveys := Run(ctx, setups, login, r, func(result SyncResult) {
 		receipt, isPending := pending[result.Node]
 		if isPending && (result.State == Changed || result.State == Unchanged) {
 			complete = append(complete, receipt)
 		}
 		done(result)
 	})
+	if len(surveys) > 0 && !r.DryRun {
+		ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+		defer cancel()
+		_ = heads.RecordSurveys(ctx, surveys) // the results have named the missing cards
+	}
 	return store(complete)
 }

@@ -99,12 +99,15 @@ func (s *Session) Run(text string) error {
 // tryTimeout limits a login that only tests the access.
 const tryTimeout = 30 * time.Second
 
-// Try logs in, starts a shell, and logs out.
-func (l *Login) Try(ctx context.Context, n NodeSetup, port int) error {
+// Try logs in, looks at the interfaces, and logs out.
+func (l *Login) Try(ctx context.Context, n NodeSetup, port int) (Survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
 	defer cancel() // closes the connection
-	_, err := l.open(ctx, n, SyncRequest{Port: port, Timeout: tryTimeout})
-	return err
+	sh, err := l.open(ctx, n, SyncRequest{Port: port, Timeout: tryTimeout})
+	if err != nil {
+		return Survey{}, err
+	}
+	return sh.survey(n), nil
 }
 
 // Reach is the result of a connection to the SSH port of a machine.

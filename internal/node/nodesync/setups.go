@@ -43,6 +43,8 @@ type NodeSetup struct {
 
 	Held map[string]string `json:"held,omitempty" doc:"reload commands of these templates, each with a path; the commands must not run"`
 
+	Interfaces *Interfaces `json:"interfaces,omitempty" doc:"to compare with those of the node; missing if there is nothing to compare"`
+
 	Receipt *Receipt `json:"receipt,omitempty" doc:"what to send to /v1/syncs after a complete sync; missing if the heads need no record"`
 }
 
@@ -150,9 +152,9 @@ func PresentAddress(inv *inventory.Inventory, n *inventory.Node) netip.Addr {
 	return inv.PresentAddress(n, iface, wanted)
 }
 
-// Locate returns the present addresses and the host keys of a node.
+// Locate returns the present addresses, the host keys and the interfaces of a node.
 func Locate(inv *inventory.Inventory, n *inventory.Node) NodeSetup {
-	node := NodeSetup{Name: n.Name, Hostname: inv.Hostname(n), MACs: macsOf(inv, n)}
+	node := NodeSetup{Name: n.Name, Hostname: inv.Hostname(n), MACs: macsOf(inv, n), Interfaces: interfacesOf(inv, n)}
 	identity, derived := inv.Identity(n)
 	for _, key := range identity.HostKeys {
 		node.HostKeys = append(node.HostKeys, key.Public)

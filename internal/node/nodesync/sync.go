@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/internal/install/nodefiles"
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
@@ -49,7 +50,7 @@ type SyncResult struct {
 	State    string       `json:"state" enum:"unchanged,changed,incomplete,missed" doc:"incomplete: the node has problems; missed: see error"`
 	Changes  []SyncChange `json:"changes,omitempty" doc:"what was changed, or what a dry run would change"`
 	Problems []string     `json:"problems,omitempty" doc:"files and accounts that the node did not get, and failed reload commands"`
-	Notes    []string     `json:"notes,omitempty" doc:"what Luna has left out on purpose"`
+	Notes    []string     `json:"notes,omitempty" doc:"what Luna has left out on purpose, and missing network cards"`
 	Error    string       `json:"error,omitempty" doc:"reason why the node was not reached, or why the sync has stopped"`
 }
 
@@ -84,7 +85,8 @@ func (r SyncRequest) Check() error {
 }
 
 // Run syncs the nodes, and calls done for each node, one call at a time. If ctx ends, the remaining nodes are missed.
-func Run(ctx context.Context, setups Setups, login *Login, r SyncRequest, done func(SyncResult)) {
+// It returns the final surveys of the nodes.
+func Run(ctx context.Context, setups Setups, login *Login, r SyncRequest, done func(SyncResult)) (surveys []Survey) {
 	r.Port = cmp.Or(r.Port, DefaultPort)
 	r.Timeout = cmp.Or(r.Timeout, DefaultTimeout)
 	var mu sync.Mutex
@@ -92,20 +94,26 @@ func Run(ctx context.Context, setups Setups, login *Login, r SyncRequest, done f
 	all.SetLimit(cmp.Or(r.Parallel, DefaultParallel))
 	for _, n := range setups.Nodes {
 		all.Go(func() error {
-			applied, err := syncNode(ctx, setups, n, login, r)
+			applied, survey, err := syncNode(ctx, setups, n, login, r)
 			mu.Lock()
 			defer mu.Unlock()
+			if survey.IsFinal() {
+				surveys = append(surveys, survey)
+				missing, _ := problem.Split(ProblemsOf(survey))
+				applied.Notes = append(applied.Notes, missing...)
+			}
 			done(resultOf(n, applied, err))
 			return nil
 		})
 	}
 	_ = all.Wait() // the results have the errors
+	return surveys
 }
 
-func syncNode(ctx context.Context, setups Setups, n NodeSetup, login *Login, r SyncRequest) (result nodefiles.Result, err error) {
+func syncNode(ctx context.Context, setups Setups, n NodeSetup, login *Login, r SyncRequest) (result nodefiles.Result, survey Survey, err error) {
 	setup, err := setups.setup(n)
 	if err != nil {
-		return result, err
+		return result, survey, err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil) // closes the connection
@@ -120,12 +128,13 @@ func syncNode(ctx context.Context, setups Setups, n NodeSetup, login *Login, r S
 	if err == nil {
 		sh.progress = func() { silence.Reset(r.Timeout) }
 		sh.copyTimeout = min(longestCopy, r.Timeout/4)
+		survey = sh.survey(n)
 		result, err = nodefiles.Apply(sh, setup, optionsOf(sh, n, r))
 	}
 	if errors.Is(err, nodefiles.ErrLost) && ctx.Err() != nil { // keeps the name of the step
 		err = errors.New(strings.Replace(err.Error(), nodefiles.ErrLost.Error(), context.Cause(ctx).Error(), 1))
 	}
-	return result, err
+	return result, survey, err
 }
 
 func optionsOf(sh *shell, n NodeSetup, r SyncRequest) nodefiles.Options {
