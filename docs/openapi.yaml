@@ -1386,6 +1386,9 @@ components:
         installed:
           description: the node has root=disk and a finished installation
           type: boolean
+        interfaces:
+          $ref: "#/components/schemas/Interfaces"
+          description: to compare with those of the node; missing if there is nothing to compare
         keeps_data:
           description: the disks of the node have a system or a file system that outlasts a restart
           type: boolean
@@ -1919,7 +1922,7 @@ components:
           description: the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines
           type: boolean
         disks:
-          description: "disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID"
+          description: "disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID, such as [{match: {transport: nvme}, partitions: [{mount: /scratch, filesystem: xfs}]}]"
           type:
             - string
             - "null"
@@ -2158,7 +2161,7 @@ components:
           description: the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines
           type: boolean
         disks:
-          description: "disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID"
+          description: "disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID, such as [{match: {transport: nvme}, partitions: [{mount: /scratch, filesystem: xfs}]}]"
           type:
             - string
             - "null"
@@ -2549,6 +2552,13 @@ components:
     Health:
       additionalProperties: false
       properties:
+        interfaces:
+          description: interfaces that the node must still have, as long as they are configured
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         login:
           description: root must be able to log in
           type: boolean
@@ -2724,6 +2734,23 @@ components:
         - implicit
         - network
         - name
+      type: object
+    Interfaces:
+      additionalProperties: false
+      properties:
+        cards:
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        created:
+          description: bonds, bridges, VLANs and partitions, which a node has only after a boot with them
+          items:
+            type: string
+          type:
+            - array
+            - "null"
       type: object
     InviteReply:
       additionalProperties: false
@@ -3824,6 +3851,9 @@ components:
         image_keys:
           description: the node may have the host keys of its osimage, which only known_hosts can confirm
           type: boolean
+        interfaces:
+          $ref: "#/components/schemas/Interfaces"
+          description: to compare with those of the node; missing if there is nothing to compare
         macs:
           description: the machine of the node has one of these MAC addresses; missing if the node has never had one
           items:
@@ -5263,6 +5293,28 @@ components:
         - head
         - failed
       type: object
+    Survey:
+      additionalProperties: false
+      properties:
+        cards:
+          description: network cards that the node has
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        missing:
+          description: configured network cards that the node lacks
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        node:
+          type: string
+      required:
+        - node
+      type: object
     Switch:
       additionalProperties: false
       properties:
@@ -5453,7 +5505,7 @@ components:
           description: name of the node
           type: string
         notes:
-          description: what Luna has left out on purpose
+          description: what Luna has left out on purpose, and missing network cards
           items:
             type: string
           type:
@@ -5844,6 +5896,14 @@ components:
     TurnWish:
       additionalProperties: false
       properties:
+        interfaces:
+          description: configured interfaces that the node has
+          items:
+            type: string
+          maxItems: 1000
+          type:
+            - array
+            - "null"
         login:
           description: the rollout can log in to the node
           type: boolean
@@ -11616,6 +11676,32 @@ paths:
       summary: Show the state of the cluster
       tags:
         - status
+  /v1/surveys:
+    post:
+      description: "Role: operator"
+      operationId: post-surveys
+      requestBody:
+        content:
+          application/json:
+            schema:
+              items:
+                $ref: "#/components/schemas/Survey"
+              type:
+                - array
+                - "null"
+        required: true
+      responses:
+        "204":
+          description: No Content
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Record which configured network cards running nodes lack
+      tags:
+        - surveys
   /v1/switches:
     get:
       description: "Role: reader"

@@ -295,7 +295,7 @@ options:
     description: "Signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE. An empty text unsets it."
     type: str
   disks:
-    description: "Disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID. An empty text unsets it."
+    description: "Disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID, such as [{match: {transport: nvme}, partitions: [{mount: /scratch, filesystem: xfs}]}]. An empty text unsets it."
     type: str
   vars:
     description: "Variables for the templates of files, with priority over those of the cluster."
