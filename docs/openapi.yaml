@@ -2924,7 +2924,7 @@ components:
           description: kernel, or another program in the format of Linux; together with efi, only for machines with a BIOS
           type: string
         kernopts:
-          description: options of the kernel or the EFI program; ${luna-files} is the URL of the files, and ${luna-node} the name of the node
+          description: options of the kernel or the EFI program; ${luna-files} is the URL of the files, ${luna-node} the name of the node, and BOOTIF=01-${netX/mac:hexhyp} names the boot card
           type: string
         missing:
           description: files that no head has
@@ -3013,7 +3013,7 @@ components:
           description: kernel, or another program in the format of Linux; together with efi, only for machines with a BIOS
           type: string
         kernopts:
-          description: options of the kernel or the EFI program; ${luna-files} is the URL of the files, and ${luna-node} the name of the node
+          description: options of the kernel or the EFI program; ${luna-files} is the URL of the files, ${luna-node} the name of the node, and BOOTIF=01-${netX/mac:hexhyp} names the boot card
           type: string
         script:
           description: iPXE script, instead of efi and kernel; it loads the files by their names

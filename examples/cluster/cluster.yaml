@@ -19,6 +19,7 @@ networks:
     ntp_servers: [10.30.255.254, 10.30.255.253, 10.30.255.252]   # the heads
   campus:
     network: 192.0.2.0/24
+    gateway: 192.0.2.1
     zone: false                             # your site's name servers know the other machines in it
 
 osimages:
@@ -40,7 +41,7 @@ groups:
       BOOTIF: {"4": cluster}
       eno2:                                 # the name of the card in the campus network, here and in the list of nodes
         "4": campus
-        routes: [0.0.0.0/0=192.0.2.1]       # the router of the campus network
+        routes: [0.0.0.0/0=192.0.2.1]       # the default route, through the gateway of the campus network
 
 # A node without an address gets the lowest free one.
 nodes:

@@ -237,7 +237,7 @@ options:
     description: "Initrds of the kernel in their order, comma separated."
     type: str
   kernopts:
-    description: "Options of the kernel or the EFI program; ${luna-files} is the URL of the files, and ${luna-node} the name of the node."
+    description: "Options of the kernel or the EFI program; ${luna-files} is the URL of the files, ${luna-node} the name of the node, and BOOTIF=01-${netX/mac:hexhyp} names the boot card."
     type: str
   script:
     description: "IPXE script, instead of efi and kernel; it loads the files by their names."
