@@ -96,7 +96,8 @@ func newHeadAt(ctx context.Context, t *testing.T, l *lab.Lab, suite, name string
 		"etc/systemd/system/nfs-ganesha.service":       "", // masked
 		"etc/systemd/system/run-rpc_pipefs.mount":      "",
 		"etc/ganesha/exports.conf":                     "",
-		"etc/ganesha/ganesha.conf": `NFS_CORE_PARAM { Protocols = 4; Enable_NLM = false; Enable_RQUOTA = false; } NFSV4 { Graceless = true; Only_Numeric_Owners = true; }
+		"etc/ganesha/ganesha.conf": `NFS_CORE_PARAM { Protocols = 4; Enable_NLM = false; Enable_RQUOTA = false; Allow_Set_Io_Flusher_Fail = true; }
+NFSV4 { Graceless = true; Only_Numeric_Owners = true; }
 %include /etc/ganesha/exports.conf
 `,
 	} {
