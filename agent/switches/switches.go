@@ -51,10 +51,11 @@ func New(m *mesh.Mesh) *Switches {
 
 // snapshot has the tables of all heads.
 type snapshot struct {
-	at     time.Time
-	read   map[string]time.Time                // time of the table, by switch
-	tables map[string]discovery.Table          // by switch
-	places map[inventory.MAC][]discovery.Place // see discovery.Locate
+	at       time.Time
+	switches inventory.Revision                  // at the request. A switch that is added later has no table here
+	read     map[string]time.Time                // time of the table, by switch
+	tables   map[string]discovery.Table          // by switch
+	places   map[inventory.MAC][]discovery.Place // see discovery.Locate
 }
 
 // Tables returns the tables of the switches that the local head polls, for remote heads.
@@ -66,7 +67,8 @@ func (s *Switches) Tables(ctx context.Context) (json.RawMessage, error) {
 func (s *Switches) collect(ctx context.Context) *snapshot {
 	s.collecting.Lock()
 	defer s.collecting.Unlock()
-	if s.last != nil && time.Since(s.last.at) < collectInterval {
+	switches := s.mesh.View().Revision("switch")
+	if s.last != nil && time.Since(s.last.at) < collectInterval && s.last.switches == switches {
 		return s.last
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), collectTimeout) // concurrent requests use the result too
@@ -78,6 +80,7 @@ func (s *Switches) collect(ctx context.Context) *snapshot {
 		return s.readingsOf(ctx, h)
 	})
 	s.last = newSnapshot(s.mesh.View(), slices.Concat(slices.Collect(maps.Values(answers))...), time.Now())
+	s.last.switches = switches
 	return s.last
 }
 
