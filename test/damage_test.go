@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -250,6 +251,8 @@ func TestHeadKilledWhileWritingImage(t *testing.T) {
 	for i := range 6 {
 		target := h[i%2] // alternate between the packing head and a downloading head
 		shell(t, tree, "head -c 96M /dev/urandom >incompressible")
+		artifacts := filepath.Join(target.Dir(), "artifacts", "*")
+		older, _ := filepath.Glob(artifacts) // the pattern is valid
 		packed := make(chan error, 1)
 		go func() {
 			_, err := h[0].Luna(t.Context(), "osimage", "pack", "compute", "--copy_boot")
@@ -258,13 +261,13 @@ func TestHeadKilledWhileWritingImage(t *testing.T) {
 		pattern := filepath.Join(target.Dir(), "artifacts", "draft-*")
 		size := int64(1+i) * 12 << 20 // size of the incomplete file in bytes at the kill
 		must(t, site.Until(t.Context(), 2*time.Minute, target.Name+" writes an image", func() error {
-			drafts, _ := filepath.Glob(pattern) // the pattern is valid
-			for _, d := range drafts {
-				if st, err := os.Stat(d); err == nil && st.Sys().(*syscall.Stat_t).Blocks*512 >= size {
+			files, _ := filepath.Glob(artifacts) // a fast disk can complete the file between two looks
+			for _, f := range files {
+				if st, err := os.Stat(f); err == nil && !slices.Contains(older, f) && st.Sys().(*syscall.Stat_t).Blocks*512 >= size {
 					return nil
 				}
 			}
-			return fmt.Errorf("%d drafts", len(drafts))
+			return fmt.Errorf("%d files", len(files))
 		}))
 		target.Agent.Kill9()
 		err := <-packed
