@@ -114,3 +114,25 @@ func TestCloneWithFiles(t *testing.T) {
 		t.Errorf("the undo leaves %d files and %d groups", inv.Count("file"), inv.Count("group"))
 	}
 }
+
+func TestMovesNameLostVariables(t *testing.T) {
+	t.Parallel()
+	a := newSmallSite(t, nil)
+	a.luna("group clone g bare")
+	a.luna("group set g vars.slurm=yes vars.slur=unread")
+	a.luna("group clone g same")
+	a.luna(`file add /slurm.conf template=yes content={{range~.Nodes}}{{index~.Vars~"slurm"}}{{end}}`)
+	a.luna("node set n1 group=bare --dry-run", "n1 will lose the variable slurm, which occurs in /slurm.conf")
+	a.lunaWithout("node set n1 group=bare --dry-run", "variable slur,")
+	a.lunaWithout("node set n1 group=same --dry-run", "lose")
+	a.lunaWithout("node set n1 group=bare vars.slurm=no --dry-run", "lose")
+}
+
+func TestFileThatNoNodeGets(t *testing.T) {
+	t.Parallel()
+	a := newSmallSite(t, nil)
+	a.luna("file add n1:/motd content=a")
+	a.lunaWithout("file add %g:/motd content=a", "no node gets")
+	a.luna("file add /motd content=a", "no node gets file '/motd'", "luna file list --node n1")
+	a.lunaWithout("file add @unused:/motd content=a", "no node gets")
+}

@@ -30,7 +30,45 @@ func lostFiles(before, after *inventory.Inventory) []string {
 			losers[text] = append(losers[text], n.Name)
 		}
 	}
-	return append(aboutNodes(losers, "will lose"), aboutNodes(unlisted(before, after, moved), "will be missing from")...)
+	return slices.Concat(aboutNodes(losers, "will lose"), aboutNodes(lostVariables(before, after, moved), "will lose"),
+		aboutNodes(unlisted(before, after, moved), "will be missing from"))
+}
+
+// lostVariables returns the nodes that lose a variable of their former group which a template names, by the variable and the templates.
+func lostVariables(before, after *inventory.Inventory, moved []*inventory.Node) map[string][]string {
+	found := map[string][]string{}
+	readers := map[string]string{}
+	for _, n := range moved {
+		for _, name := range render.LostVariables(before, after, n) {
+			if _, isKnown := readers[name]; !isKnown {
+				readers[name] = plural.List(render.TemplatesWith(after, name))
+			}
+			if readers[name] != "" {
+				text := "the variable " + name + ", which occurs in " + readers[name]
+				found[text] = append(found[text], n.Name)
+			}
+		}
+	}
+	return found
+}
+
+// hiddenFiles names the new and changed files that no node gets, because each node in their scope has a more specific one.
+func hiddenFiles(before, after *inventory.Inventory) (texts []string) {
+	if before.Revision("file") == after.Revision("file") {
+		return nil
+	}
+	members := render.NodesByScope(after)
+	for f := range after.Files() {
+		if old, existed := before.File(f.Name); existed && old.Content == f.Content {
+			continue
+		}
+		scope, _ := inventory.SplitFileName(f.Name)
+		nodes := members[scope]
+		if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n *inventory.Node) bool { return render.Gets(after, n, f) }) {
+			texts = append(texts, fmt.Sprintf("no node gets file '%s', because each has a more specific one at this path: see `luna file list --node %s`", f.Name, nodes[0].Name))
+		}
+	}
+	return texts
 }
 
 // unlisted returns the nodes that leave a selection in a template without entering another one, by the place of the selection.

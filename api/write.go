@@ -165,6 +165,7 @@ func preview(ctx context.Context, b Backend, c inventory.Command, dry bool) (r i
 	out.announce(targets.Warnings(c, now, then), dry)
 	out.announce(maintenance.Warnings(c, now, then), dry)
 	out.announce(lostFiles(now, then), dry)
+	out.announce(hiddenFiles(now, then), dry)
 	out.announce(erasure.Announce(now, then), dry)
 	return r, out, err
 }

@@ -2,6 +2,8 @@ package render
 
 import (
 	"bytes"
+	"cmp"
+	"regexp"
 	"slices"
 	"text/template/parse"
 
@@ -32,6 +34,34 @@ func Lost(before, after *inventory.Inventory, is *inventory.Node) []*inventory.F
 		kept[planFile(f).Path] = true
 	}
 	return slices.DeleteFunc(FilesOf(before, was), func(f *inventory.File) bool { return kept[planFile(f).Path] })
+}
+
+// LostVariables returns the names of the variables that a moved node had from its former group, and no longer has.
+func LostVariables(before, after *inventory.Inventory, is *inventory.Node) (names []string) {
+	was, _ := before.NodeByID(is.ID)
+	former, _ := before.GroupByID(was.Group)
+	present, _ := after.GroupByID(is.Group)
+	cluster, _ := after.Cluster()
+	for name := range former.Vars {
+		if former.ID != present.ID && cmp.Or(is.Vars[name], present.Vars[name], cluster.Vars[name]) == "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// TemplatesWith returns the names of the templates that read a variable by its name. It leaves out secret ones.
+func TemplatesWith(inv *inventory.Inventory, variable string) (names []string) {
+	reads := regexp.MustCompile(`\.Vars(\.|\s+")` + regexp.QuoteMeta(variable) + `\b`)
+	for f := range inv.Files() {
+		if !f.Template || f.Secret {
+			continue
+		}
+		if content, _ := f.Bytes(); reads.Match(content) { // an invalid content reads nothing
+			names = append(names, f.Name)
+		}
+	}
+	return names
 }
 
 // Selections returns the constant arguments of the function nodes in a template.
