@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -85,8 +86,14 @@ func surveyNodes(ctx context.Context, s *session) {
 	cluster := &rollout.Remote{Head: head, Login: login, Port: nodesync.DefaultPort}
 	defer logOut(cluster)
 	var all sync.WaitGroup
-	for _, d := range nodes {
-		all.Go(func() { _, _ = cluster.LogIn(ctx, d) })
+	surveys := make([]api.Survey, len(nodes))
+	for i, d := range nodes {
+		all.Go(func() { surveys[i], _ = cluster.LogIn(ctx, d) })
 	}
 	all.Wait()
+	for _, survey := range surveys {
+		if survey.IsEarly {
+			s.warn("%s still waits for interface %s, and so far has %s", survey.Node, survey.Absent[0], strings.Join(survey.Cards, ", "))
+		}
+	}
 }

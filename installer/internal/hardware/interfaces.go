@@ -38,9 +38,9 @@ func MissingCards(root string, interfaces []plan.Interface, booted string) (all 
 	}
 	for _, i := range interfaces {
 		isInfiniBand := i.Type == plan.TypeInfiniBand || strings.HasPrefix(i.Name, "ib") && i.Type == ""
-		isSecondCard := nameOnPCI.MatchString(i.Name) && i.Name != booted && len(i.Addresses) > 0 && hasBootAddress
+		isSecondCard := nameOnPCI.MatchString(i.Name) && i.Name != booted && hasBootAddress
 		isMissing := isInfiniBand || isSecondCard && len(cards) == 1
-		if isMissing && i.Parent == "" && !netconf.IsOptional(i.Params) {
+		if isMissing && len(i.Addresses) > 0 && i.Parent == "" && !netconf.IsOptional(i.Params) {
 			all = append(all, problem.OfCard(i.Name, cards))
 		}
 	}

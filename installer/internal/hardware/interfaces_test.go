@@ -16,9 +16,10 @@ func TestMissingCards(t *testing.T) {
 		{Name: "eno1"}, // may be the boot card
 		{Name: "eno2", Addresses: address},
 		{Name: "enp0s20f0u1", Addresses: address}, // USB
-		{Name: "ib0", Type: plan.TypeInfiniBand},
-		{Name: "ib0.8001", Type: plan.TypeInfiniBand, Parent: "ib0"},
-		{Name: "ib1", Params: "optional: true"},
+		{Name: "ib0", Type: plan.TypeInfiniBand, Addresses: address},
+		{Name: "ib2", Type: plan.TypeInfiniBand},
+		{Name: "ib0.8001", Type: plan.TypeInfiniBand, Parent: "ib0", Addresses: address},
+		{Name: "ib1", Params: "optional: true", Addresses: address},
 	}
 	for _, test := range []struct{ cards, mac, want string }{
 		{"020000:8086", interfaces[0].MAC, "eno2 ib0"},

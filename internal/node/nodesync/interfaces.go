@@ -51,11 +51,15 @@ func interfacesOf(inv *inventory.Inventory, n *inventory.Node) *Interfaces {
 	for _, i := range g.Interfaces {
 		link := i.Resolve(i.Name)
 		device, _, _ := strings.Cut(i.Name, ":") // an alias such as eth0:1 is not a device
+		buildsOnIt := func(other inventory.Interface) bool {
+			return slices.Contains(other.Members, i.Name) || other.Resolve(other.Name).Parent == i.Name
+		}
+		isUsed := i.MainNetwork() != 0 || i.Params != "" || slices.ContainsFunc(g.Interfaces, buildsOnIt)
 		switch {
 		case i.Name == inventory.BootIF, i.Name == inventory.BMC, netconf.IsOptional(i.Params):
 		case link.Parent != "", link.Type == inventory.TypeBond, link.Type == inventory.TypeBridge:
 			all.Created = append(all.Created, device)
-		default:
+		case isUsed:
 			all.Cards = append(all.Cards, device)
 		}
 		if _, isListed := g.Interface(link.Parent); link.Parent != "" && !isListed {

@@ -199,7 +199,7 @@ hardware_addresses() {
 # network_devices prints the names of the network interfaces. Only ip shows their alternative names.
 network_devices() {
 	for nic in /sys/class/net/*; do
-		[ -d "$nic" ] && [ "$nic" != /sys/class/net/lo ] || continue
+		if [ ! -d "$nic" ] || [ "$nic" = /sys/class/net/lo ]; then continue; fi
 		if [ -e "$nic/device" ]; then echo "card ${nic##*/}"; else echo "virtual ${nic##*/}"; fi
 	done
 	ip -o link 2>/dev/null
