@@ -211,3 +211,33 @@ func TestImportedXCATSiteWorks(t *testing.T) {
 	s.luna("node get x1 tags -o json", `"compute", "rackR-03" ]`)
 	s.luna("node get x1 vars.u vars.unit", "7", "12")
 }
+
+// TestImportKeepsOutsideApart has a node that mounts nothing, and a public network with other machines in it.
+func TestImportKeepsOutsideApart(t *testing.T) {
+	t.Parallel()
+	s := newImportedSite(t)
+	s.follow(s.write("nodes.conf", `nodeprofiles:
+  default:
+    image name: compute
+    system overlay: [wwinit, fstab]
+    resources: {fstab: [{spec: "10.97.0.9:/home", file: /home, vfstype: nfs}]}
+  dmz:
+    system overlay: ["~fstab"]
+nodes:
+  c1:
+    profiles: [default]
+    network devices: {default: {hwaddr: "52:54:00:00:00:01", ipaddr: 10.97.1.1, netmask: 255.255.0.0}}
+  dmz1:
+    profiles: [default, dmz]
+    network devices:
+      default: {hwaddr: "52:54:00:00:00:02", ipaddr: 10.97.1.2, netmask: 255.255.0.0}
+      public: {device: eno2, ipaddr: 192.0.2.20, netmask: 255.255.255.0}
+`))
+	s.luna("file list --node c1", "/etc/fstab", "remote-fs.target")
+	s.lunaWithout("file list --node dmz1", "/etc/fstab")
+	public, _ := s.head.View().Network("public")
+	cluster, _ := s.head.View().Network("cluster")
+	if public.Zone == nil || *public.Zone || cluster.Zone != nil {
+		t.Errorf("the networks have the zones %v and %v", public.Zone, cluster.Zone)
+	}
+}

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -104,6 +105,7 @@ func (c *converter) addMounts(scopes []string, mounts []value) {
 	}
 	text := strings.Join(lines, "")
 	file.Content = inventory.FileContent([]byte(text))
+	file.Reload = cmp.Or(file.Reload, new("systemctl daemon-reload && systemctl start remote-fs.target"))
 	file.Secret = file.Secret || passwordOption.MatchString(text)
 	c.doc.Files[inventory.FileName(scopes[0], bootfiles.Fstab)] = inventory.Given(file)
 }

@@ -304,6 +304,10 @@ func (c *converter) addNetworks() {
 			}
 			continue
 		}
+		leadsOutside := n.Gateway != nil || !n.Prefix.Addr().IsPrivate()
+		if leadsOutside && !slices.Contains(c.domains, n.name) {
+			n.Zone = new(false) // the name servers of the site know its other machines
+		}
 		if search := c.searchList(n, n.Search); search != n.name {
 			n.Search = search
 		}

@@ -79,6 +79,10 @@ func fstabLine(element *yaml.Node) string {
 // overlays converts the values of the standard overlays, and names the overlays that the node lacks.
 func (w *warewulf) overlays(n *node, f nodeFields) {
 	n.mounts = slices.Concat(w.exports, f.list("resources", "fstab"))
+	isWithoutFstab := hasText(f.fields["system overlay"].values, "~fstab")
+	if isWithoutFstab {
+		n.mounts = nil
+	}
 	n.timeZone = n.vars["localtime"]
 	for _, tag := range []string{"ntpserver", "ntp_server", "ntp_servers"} { // the first is that of OpenHPC
 		n.timeServers = append(n.timeServers, n.vars[tag].words(", ")...)
