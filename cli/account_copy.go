@@ -257,6 +257,9 @@ func (c *accountCopy) copyLogin(name string, withPassword bool) {
 	if login.Aging != "" || c.present[name].Aging != nil {
 		fields["aging"] = login.Aging
 	}
+	if withPassword && login.Hash == "" && c.present[name].Password != "" {
+		c.session.warn("account '%s' loses its password, because the user has no usable one on this machine", name)
+	}
 	if withPassword {
 		fields["password"] = login.Hash
 	}
