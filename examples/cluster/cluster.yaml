@@ -43,7 +43,7 @@ groups:
         "4": campus
         routes: [0.0.0.0/0=192.0.2.1]       # the default route, through the gateway of the campus network
 
-# A node without an address gets the lowest free one.
+# A node without an address gets the lowest one that is free in Luna. So always give a login node its campus address.
 nodes:
   node001: {group: compute, mac: "52:54:00:00:00:01"}
   node002: {group: compute, mac: "52:54:00:00:00:02"}
@@ -61,7 +61,9 @@ files:
   "%compute:/etc/security/limits.d/memlock.conf":
     content: |
       * - memlock unlimited
-  /etc/slurm/slurm.conf:
-    reload: systemctl try-restart slurmd
+  /etc/slurm/slurm.conf:                    # scontrol fails if it cannot read the file
+    reload: scontrol show hostnames test && if systemctl -q is-enabled slurmd; then systemctl restart slurmd; fi
+  /etc/ssh/sshd_config.d/cluster.conf:
+    reload: sshd -t && systemctl try-reload-or-restart sshd
   /etc/fstab:
     reload: systemctl daemon-reload && systemctl start remote-fs.target

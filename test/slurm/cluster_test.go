@@ -68,6 +68,7 @@ func followRecipe(t *testing.T, suite, release string) {
 	c.expect(ctx, "bob", "ssh node002 id -un", "bob")
 	c.expect(ctx, "bob", "ssh node001 ssh-keygen -F node003 -f /etc/ssh/ssh_known_hosts | grep -c ssh-ed25519", "1")
 	c.expect(ctx, "bob", "sinfo -ho %N", "node[001-003]")
+	c.checkTypo(ctx)
 
 	c.heads["h2"].Kill9()
 	c.follow(ctx, "Update the image")
@@ -166,6 +167,20 @@ func (c *cluster) checkNodes(ctx context.Context) {
 	if out := c.run(ctx, "site/configure-head; luna apply -f site/cluster.yaml; luna file set / site/files; luna node sync '*' --dry-run"); strings.Contains(out, "changed /") || !strings.Contains(out, "login01,node[001-002]: unchanged") {
 		c.t.Errorf("the repeated commands change something:\n%s", out)
 	}
+}
+
+// checkTypo verifies that a wrong slurm.conf stops no service, and that a changed sshd_config takes effect.
+func (c *cluster) checkTypo(ctx context.Context) {
+	const update = "luna file set / site/files; luna node sync node001,login01"
+	c.run(ctx, "cp -r site good; echo ProctrakType=x >>site/files/etc/slurm/slurm.conf.tmpl; echo Banner /etc/debian_version >>site/files/etc/ssh/sshd_config.d/cluster.conf")
+	for _, command := range []string{update, "site/configure-head"} {
+		if out, err := c.try(ctx, command); err == nil {
+			c.t.Errorf("%s accepts a wrong slurm.conf:\n%s", command, out)
+		}
+	}
+	c.run(ctx, "systemctl is-active slurmctld; ssh node001 systemctl is-active slurmd")
+	c.run(ctx, "until ssh login01 true 2>&1 | grep -q '^[0-9]'; do sleep 1; done")
+	c.run(ctx, "cp -r good/files site; "+update+"; site/configure-head; ssh node001 systemctl is-active slurmd; ! ssh login01 systemctl is-active slurmd")
 }
 
 // asUser runs a command on the login node, for a user who comes from beyond the campus router with a password.
