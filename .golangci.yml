@@ -11,6 +11,8 @@ linters:
     - thelper
     - usetesting
   settings:
+    misspell:
+      ignore-rules: [exportfs]
     nolintlint:
       require-explanation: true
       require-specific: true

@@ -90,16 +90,16 @@ func buildImages(t *testing.T, page *transcript.Page, suite, release string) str
 	}
 	script := `set -e; mkdir -p "$1"/site; cd "$1"; exec >&2
 cat >site/Containerfile <<'END'
-`+string(file)+`END
+` + string(file) + `END
 printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/images"\nrunroot = "%s/run"\n' "$1" "$1" >storage.conf
 export CONTAINERS_STORAGE_CONF=$1/storage.conf BUILDAH_ISOLATION=chroot BUILDAH_LAYERS=true
 mmdebstrap --variant=minbase --dpkgopt=force-unsafe-io bookworm base ${LUNA_LAB_MIRROR:+"$LUNA_LAB_MIRROR"}
 awk '/^deb /{ printf "Types: deb\nURIs: %s\nSuites: %s\nComponents: main\n\n", $2, $3 }' base/etc/apt/sources.list >base/etc/apt/sources.list.d/debian.sources
 rm base/etc/apt/sources.list
 base=$(buildah from scratch); buildah add $base base /; buildah commit --rm $base docker.io/library/debian:12
-`+page.Find(t, "Build the image", "buildah").Command+`; mv compute.tar first.tar
-`+page.Find(t, "Update the image", "sed").Command+`
-`+page.Find(t, "Update the image", "buildah").Command+`; mv compute.tar second.tar
+` + page.Find(t, "Build the image", "buildah").Command + `; mv compute.tar first.tar
+` + page.Find(t, "Update the image", "sed").Command + `
+` + page.Find(t, "Update the image", "buildah").Command + `; mv compute.tar second.tar
 rm -r images base`
 	script = strings.NewReplacer("bookworm", suite, "debian:12", "debian:"+release).Replace(script)
 	dir, err := lab.ScriptTree(t.Context(), "cluster-images", script, labtest.Log(t))
