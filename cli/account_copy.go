@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/local"
@@ -256,6 +257,11 @@ func (c *accountCopy) copyLogin(name string, withPassword bool) {
 	}
 	if login.Aging != "" || c.present[name].Aging != nil {
 		fields["aging"] = login.Aging
+	}
+	end := c.present[name].Expires
+	hadExpired := end != nil && *end <= time.Now().Format(time.DateOnly)
+	if hadExpired && !login.Expired {
+		c.session.warn("user '%s' can log in again, because the account has not expired on this machine", name)
 	}
 	if withPassword && login.Hash == "" && c.present[name].Password != "" {
 		c.session.warn("account '%s' loses its password, because the user has no usable one on this machine", name)

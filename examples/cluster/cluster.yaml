@@ -8,8 +8,8 @@ luna: 1
 cluster:
   dns_forwarders: [192.0.2.53]              # the name servers of your site
   vars+:
-    slurm_server: 10.30.255.254             # the head that runs slurmctld
-    nfs_server: 10.30.255.254               # the head or the file server that shares /home and /opt
+    slurm_server: 10.30.255.254             # the address of the head that runs slurmctld
+    nfs_server: 10.30.255.254               # the address of the head or file server that shares /home and /opt
 
 networks:
   cluster:
@@ -61,8 +61,10 @@ files:
   "%compute:/etc/security/limits.d/memlock.conf":
     content: |
       * - memlock unlimited
-  /etc/slurm/slurm.conf:                    # scontrol fails if it cannot read the file
-    reload: scontrol show hostnames test && if systemctl -q is-enabled slurmd; then systemctl restart slurmd; fi
+  /etc/slurm/slurm.conf:                    # the first scontrol finds wrong keys, and the second wrong values
+    reload: >-
+      scontrol show hostnames test && if systemctl -q is-enabled slurmd; then
+      systemctl restart slurmd && timeout 20 sh -c 'until scontrol show slurmd; do sleep 1; done'; fi
   /etc/ssh/sshd_config.d/cluster.conf:
     reload: sshd -t && systemctl try-reload-or-restart sshd
   /etc/fstab:
