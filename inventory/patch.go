@@ -333,8 +333,8 @@ func jsonError(err error) string {
 	}
 	text := err.Error()
 	for _, parser := range [][2]string{ // package netip does not export its error types
-		{"ParsePrefix(", "a network: write the address and the prefix length, such as 10.30.0.0/16 or fd00:30::/64"},
 		{"ParseAddr(", "an IP address"},
+		{"ParsePrefix(", "a network: write the address and the prefix length, such as 10.30.0.0/16 or fd00:30::/64"},
 	} {
 		_, rest, _ := strings.Cut(text, parser[0])
 		if quoted, err := strconv.QuotedPrefix(rest); err == nil {
