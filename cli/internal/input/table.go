@@ -130,7 +130,11 @@ var rowNumber = lazyregexp.New(`^#[0-9]+$`)
 
 // isComment reports whether a row is a comment. In a skipped column, #1 is a number.
 func (t *tableReader) isComment(r row) bool {
-	return r.marked && !formulaError.MatchString(r.cell(0)) && (t.columns[0].marksNodes() || !rowNumber.MatchString(r.cell(0)))
+	if !r.marked {
+		return false
+	}
+	isNumber := !t.columns[0].marksNodes() && rowNumber.MatchString(r.cell(0))
+	return !isNumber && !formulaError.MatchString(r.cell(0))
 }
 
 // hasNoNode reports whether a row with values is a repeated header, a sum, a heading or a remark.

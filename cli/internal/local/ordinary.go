@@ -28,7 +28,8 @@ func Ordinary(ctx context.Context, defs string) (names []string, err error) {
 	for _, e := range groups {
 		g, ok := groupOf(e)
 		hasPerson := slices.ContainsFunc(g.Members, func(name string) bool { return people[name] })
-		if ok && hasPerson && g.GID >= limits["GID_MIN"] && g.GID != nobody {
+		isOfSystem := g.GID < limits["GID_MIN"] || g.GID == nobody
+		if ok && hasPerson && !isOfSystem {
 			names = append(names, g.Name)
 		}
 	}

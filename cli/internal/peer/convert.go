@@ -232,7 +232,8 @@ func (c *converter) completeBootNetworks(members []*member) {
 	}
 	for _, n := range c.nets {
 		isOnlyChoice := len(c.nets) == 1 && (n.exists || c.program == XCAT) // a new network of Warewulf is that of other interfaces
-		if usual == "" && n.Prefix.Addr().Is4() && (n.Range != nil || isOnlyChoice) {
+		mayBoot := n.Range != nil || isOnlyChoice
+		if usual == "" && n.Prefix.Addr().Is4() && mayBoot {
 			usual = n.name
 		}
 	}

@@ -40,7 +40,8 @@ func (c *converter) addForwarders() {
 	}
 	for _, n := range c.nets {
 		isOther := func(a netip.Addr) bool { return !slices.Contains(has, a) && !slices.Contains(added, a) }
-		if c.settings.DNS && c.bootNetworks[n.name] > 0 && len(n.DNS) > 0 && !slices.ContainsFunc(n.DNS, isOther) {
+		asksOnlyForwarders := len(n.DNS) > 0 && !slices.ContainsFunc(n.DNS, isOther)
+		if c.settings.DNS && c.bootNetworks[n.name] > 0 && asksOnlyForwarders {
 			c.advise(n.name, value{key: "nameservers", line: 1}, "the nodes ask the forwarders instead of the heads, so they do not find each other", "luna network set "+n.name+" nameservers=")
 		}
 	}

@@ -177,7 +177,8 @@ func (c *converter) setNetwork(object string, n, from *network) {
 	if n.exists {
 		search = c.searchList(n, n.Search+" "+from.search.text)
 	}
-	hasSearch := n.Search == search || n.exists && n.Search == "" && n.name == search
+	isDefault := n.exists && n.Search == "" && n.name == search
+	hasSearch := n.Search == search || isDefault
 	set(from.search, "search", "='"+strings.ReplaceAll(search, "'", `'\''`)+"'", n.Search != "", hasSearch, func() { n.Search = search })
 	if mtu := c.networkMTU(object, n, from.mtu); mtu > 0 {
 		set(from.mtu, "mtu", "="+strconv.Itoa(mtu), n.MTU != nil, n.MTU != nil && *n.MTU == mtu, func() { n.MTU = &mtu })

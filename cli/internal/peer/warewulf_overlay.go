@@ -46,8 +46,11 @@ func (w *warewulf) readServer(text []byte) {
 	w.hosts[oldServer] = server
 	w.mention(value{text: ip, line: 1})
 	isOn := func(setting *bool) bool { return setting == nil || *setting }
+	if !w.isOld || !isOn(conf.NFS.Enabled) {
+		return
+	}
 	for _, e := range conf.NFS.Exports {
-		if w.isOld && isOn(conf.NFS.Enabled) && isOn(e.Mount) && e.Path != "" {
+		if isOn(e.Mount) && e.Path != "" {
 			w.exports = append(w.exports, value{text: mount{Spec: oldServer + ":" + e.Path, File: e.Path, Mntops: e.Options}.String(), line: 1})
 		}
 	}

@@ -221,7 +221,8 @@ func (x *xcat) routes(n *node, o *stanza) {
 		gateway, _ := netip.ParseAddr(route["gateway"].text)
 		base, _ := netip.ParseAddr(strings.Replace(route["net"].text, "default", "0.0.0.0", 1))
 		bits, hasMask := maskBits(route["mask"].text)
-		isComplete := gateway.Is4() && base.Is4() && bits <= 32 && (hasMask || base.IsUnspecified())
+		hasLength := bits <= 32 && (hasMask || base.IsUnspecified())
+		isComplete := gateway.Is4() && base.Is4() && hasLength
 		at := slices.IndexFunc(n.links, func(l *link) bool { return l.name != inventory.BMC && x.shareNetwork(l, gateway) })
 		if !isComplete || at < 0 {
 			x.alert(n.name, name, fmt.Sprintf("the node lacks the route '%.60s', which needs an IPv4 gateway in one of its networks: append the output of lsdef -t route -z", name.text))

@@ -40,7 +40,8 @@ func MissingCards(root string, interfaces []plan.Interface, booted string) (all 
 		isInfiniBand := i.Type == plan.TypeInfiniBand || strings.HasPrefix(i.Name, "ib") && i.Type == ""
 		isSecondCard := nameOnPCI.MatchString(i.Name) && i.Name != booted && hasBootAddress
 		isMissing := isInfiniBand || isSecondCard && len(cards) == 1
-		if isMissing && len(i.Addresses) > 0 && i.Parent == "" && !netconf.IsOptional(i.Params) {
+		isNeeded := len(i.Addresses) > 0 && !netconf.IsOptional(i.Params)
+		if isMissing && isNeeded && i.Parent == "" {
 			all = append(all, problem.OfCard(i.Name, cards))
 		}
 	}
