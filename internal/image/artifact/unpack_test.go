@@ -208,22 +208,23 @@ func TestUnpackEndsBlockedRead(t *testing.T) {
 	full := t.TempDir()
 	must(t, unix.Mount("tmpfs", full, "tmpfs", 0, "size=1m"))
 	t.Cleanup(func() { must(t, unix.Unmount(full, 0)) })
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	for _, c := range []struct {
-		dest string
-		want error
-	}{{full, unix.ENOSPC}, {t.TempDir(), context.Canceled}} {
+	// stalled returns a source that lacks its end, and calls then when the rest has been read.
+	stalled := func(then func()) io.Reader {
 		r, w := io.Pipe()
 		go func() {
-			_, err := w.Write(encoded[:len(encoded)-20])
-			if err == nil {
-				cancel() // all is read, and the reader waits for the rest
+			if _, err := w.Write(encoded[:len(encoded)-20]); err == nil {
+				then()
 			}
 		}()
-		if _, err := artifact.Unpack(ctx, r, c.dest, artifact.UnpackOptions{}); !errors.Is(err, c.want) {
-			t.Errorf("got %v, want %v", err, c.want)
-		}
+		return r
+	}
+	if _, err := artifact.Unpack(t.Context(), stalled(func() {}), full, artifact.UnpackOptions{}); !errors.Is(err, unix.ENOSPC) {
+		t.Errorf("on a full disk: got %v, want %v", err, unix.ENOSPC)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	if _, err := artifact.Unpack(ctx, stalled(cancel), t.TempDir(), artifact.UnpackOptions{}); !errors.Is(err, context.Canceled) {
+		t.Errorf("after a cancellation: got %v, want %v", err, context.Canceled)
 	}
 }
 
