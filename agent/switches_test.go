@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -108,8 +109,20 @@ func TestSwitchPorts(t *testing.T) {
 			agenttest.Eventually(t, timeout, h.Name+" lists "+what, func() bool { return list(h) == want })
 		}
 	}
+	// together requires that no head answers from older tables than those that another head has shown.
+	together := func(what, want string) {
+		t.Helper()
+		agenttest.Eventually(t, timeout, "a head lists "+what, func() bool {
+			return slices.ContainsFunc(heads, func(h *agenttest.Head) bool { return list(h) == want })
+		})
+		for _, h := range heads {
+			if got := list(h); got != want {
+				t.Fatalf("another head has listed %s, but %s lists:\n%s", what, h.Name, got)
+			}
+		}
+	}
 	unknown := "leaf 1 eth1 " + first + " false \nleaf 1 eth1 " + bmc + " false \nleaf 2 eth2 " + second + " false "
-	all("unknown machines", unknown)
+	together("unknown machines", unknown)
 	applyJSON(t, heads[0], map[string]any{"nodes": map[string]any{"node003": map[string]any{"group": "compute", "switch": "leaf", "port": "eth9"}}})
 	ports, err := heads[1].Client.NodePorts(t.Context(), "leaf")
 	if err != nil || len(ports) != 3 || ports[0].Notice() != "" || ports[1].Name != "eth2" || !strings.Contains(ports[2].Problem, "no such port") {
@@ -149,7 +162,7 @@ func TestSwitchPorts(t *testing.T) {
 	spine.Ports[0].MACs = []string{third, second}
 	servers[1].Set(spine)
 	replaced := "leaf 1 eth1 " + third + " false \nleaf 2 eth2 " + second + " true node002"
-	all("the new machine", replaced)
+	together("the new machine", replaced)
 	if status := boots(heads[0], third); status != http.StatusNotFound {
 		t.Errorf("boot of the new machine: status %d", status)
 	}

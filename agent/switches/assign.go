@@ -35,7 +35,7 @@ func (s *Switches) Assign(ctx context.Context, mac inventory.MAC) bool {
 	for range inv.DevicesByMAC(mac, 0) {
 		return false // a BMC or another device never becomes a node
 	}
-	tables := s.collect(ctx)
+	tables := s.collect(ctx, collectInterval)
 	inv = s.mesh.View() // collect takes up to 3 s
 	if _, known := inv.NodeByMAC(mac); known {
 		return true

@@ -76,7 +76,7 @@ func (s *Switches) recent(ctx context.Context, w *inventory.Switch) map[string]d
 	last := s.last
 	s.collecting.Unlock()
 	if last == nil || time.Since(last.read[w.Name]) > pollInterval {
-		last = s.collect(ctx)
+		last = s.collect(ctx, collectInterval)
 	}
 	return last.tables
 }

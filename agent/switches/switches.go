@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// collectInterval is the shortest time between two requests for the tables of the remote heads.
+	// collectInterval is how long the tables of all heads are used again, because many machines can boot at once.
 	collectInterval = time.Second
 	// collectTimeout bounds a request for the tables of a remote head. The timeout of iPXE for the boot script is 5 s.
 	collectTimeout = refreshTimeout + time.Second
@@ -63,12 +63,14 @@ func (s *Switches) Tables(ctx context.Context) (json.RawMessage, error) {
 	return json.Marshal(s.readings(ctx))
 }
 
-// collect returns the tables of all live heads.
-func (s *Switches) collect(ctx context.Context) *snapshot {
+// collect returns the tables of all live heads. It uses the last ones again if they were at most maxAge old at the call, so
+// concurrent calls always share a request.
+func (s *Switches) collect(ctx context.Context, maxAge time.Duration) *snapshot {
+	oldest := time.Now().Add(-maxAge)
 	s.collecting.Lock()
 	defer s.collecting.Unlock()
 	switches := s.mesh.View().Revision("switch")
-	if s.last != nil && time.Since(s.last.at) < collectInterval && s.last.switches == switches {
+	if s.last != nil && s.last.at.After(oldest) && s.last.switches == switches {
 		return s.last
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), collectTimeout) // concurrent requests use the result too
@@ -125,10 +127,10 @@ func isMachine(inv *inventory.Inventory, mac inventory.MAC) bool {
 }
 
 // MACs lists the MAC addresses on the ports of the switches, without uplinks. An address that only uplinks show has the uplink
-// with the fewest addresses.
+// with the fewest addresses. MACs always asks the heads, because another head may just have found a machine in a newer table.
 func (s *Switches) MACs(ctx context.Context) ([]api.PortMAC, error) {
+	places := s.collect(ctx, 0).places
 	inv, list := s.mesh.View(), []api.PortMAC{}
-	places := s.collect(ctx).places
 	for _, mac := range slices.Sorted(maps.Keys(places)) {
 		at := discovery.WithoutUplinks(places[mac])
 		if len(at) == 0 {
@@ -151,7 +153,7 @@ func (s *Switches) MACs(ctx context.Context) ([]api.PortMAC, error) {
 
 // Locate sets the switch port of each machine, if exactly one port can have the machine.
 func (s *Switches) Locate(ctx context.Context, machines []api.Machine) {
-	places := s.collect(ctx).places
+	places := s.collect(ctx, collectInterval).places
 	for i, m := range machines {
 		if at := discovery.WithoutUplinks(places[m.MAC]); len(at) == 1 && at[0].Doubt == "" {
 			machines[i].Switch, machines[i].Port = at[0].Switch, at[0].Name
