@@ -163,6 +163,7 @@ func nameInterfaces(g *inventory.Group, suffix map[placed]string) {
 func nameServer(inv *inventory.Inventory, n *inventory.Network) (ns host, notice string) {
 	ns = host{name: inventory.ShortName(n.NSHostname, n.Name), addr: n.NSIP, what: "the name server of network '" + n.Name + "'"}
 	if ns.name != "" && plain(ns.name+"."+n.Name+".") {
+		ns.addr = serverAddress(inv, n, ns.name)
 		return ns, ""
 	}
 	ns.name = "ns"
@@ -172,4 +173,16 @@ func nameServer(inv *inventory.Inventory, n *inventory.Network) (ns host, notice
 		}
 	}
 	return ns, fmt.Sprintf("network '%s' has no usable ns_hostname: its name server is called '%s'; set another with luna network set %s ns_hostname=NAME", n.Name, ns.name, n.Name)
+}
+
+// serverAddress returns the address for the name of a network's name server. The name of a head always leads to that head, although
+// the defaults pair it with the last address of the network.
+func serverAddress(inv *inventory.Inventory, n *inventory.Network, name string) netip.Addr {
+	for h := range inv.Heads() {
+		short, _, _ := strings.Cut(h.Name, ".")
+		if strings.EqualFold(short, name) && !h.Has(n.NSIP) {
+			return h.AddressFor(n.Prefix)
+		}
+	}
+	return n.NSIP
 }

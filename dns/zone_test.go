@@ -163,6 +163,32 @@ func TestGolden(t *testing.T) {
 	}
 }
 
+// A new network gets the head that took the command as its ns_hostname, and its last address as ns_ip.
+func TestNameOfAHeadLeadsToIt(t *testing.T) {
+	network := func(id inventory.ID, name, subnet, server, address string) *inventory.Network {
+		return &inventory.Network{ID: id, Name: name, NetworkSettings: inventory.NetworkSettings{Prefix: prefix(subnet), NSHostname: server, NSIP: ip(address)}}
+	}
+	inv := state(
+		&inventory.Head{ID: 1, Name: "h1.site", Address: ip("10.30.0.1"), Addresses: []netip.Prefix{prefix("10.30.0.1/24"), prefix("10.60.0.254/24")}},
+		&inventory.Head{ID: 2, Name: "h2", Address: ip("10.30.0.2"), Addresses: []netip.Prefix{prefix("10.60.0.253/24"), prefix("10.70.0.2/24"), prefix("10.70.0.254/24")}},
+		network(10, "cluster", "10.30.0.0/24", "H1", "10.30.0.254"),
+		network(11, "storage", "10.60.0.0/24", "h2", "10.60.0.254"),
+		network(12, "routed", "10.40.0.0/24", "h1.routed", "10.40.0.254"),
+		network(13, "floating", "10.50.0.0/24", "master", "10.50.0.254"),
+		network(14, "second", "10.70.0.0/24", "h2", "10.70.0.254"),
+	)
+	addresses := Addresses(inv)
+	for name, want := range map[string]string{
+		"h1.cluster": "10.30.0.1", "h2.cluster": "10.30.0.2", "h1.storage": "10.60.0.254", "h2.storage": "10.60.0.253",
+		"h1.routed": "10.30.0.1", "master.floating": "10.50.0.254", "h2.second": "10.70.0.254",
+	} {
+		if got := addresses[name]; len(got) != 1 || got[0] != ip(want) {
+			t.Errorf("%s has the addresses %v, want %s", name, got, want)
+		}
+	}
+	loads(t, inv)
+}
+
 // The serial number is the index, modulo 2^32.
 func TestSerial(t *testing.T) {
 	for _, test := range []struct {
