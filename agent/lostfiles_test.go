@@ -126,6 +126,18 @@ func TestMovesNameLostVariables(t *testing.T) {
 	a.lunaWithout("node set n1 group=bare --dry-run", "variable slur,")
 	a.lunaWithout("node set n1 group=same --dry-run", "lose")
 	a.lunaWithout("node set n1 group=bare vars.slurm=no --dry-run", "lose")
+
+	// A document with vars in place of vars+ takes the variable from the nodes that stay, too.
+	w, err := a.head.Client.Apply(t.Context(), []byte(`{"luna":1,"groups":{"g":{"vars":{"cpus":"64"}}},"nodes":{"n1":{"group":"bare"}}}`), "")
+	noError(t, err)
+	if fmt.Sprint(w.Warnings) != "[n[1-2] will lose the variable slurm, which occurs in /slurm.conf]" {
+		t.Errorf("the API warns: %q", w.Warnings)
+	}
+	a.luna("cluster set vars.slurm=yes")
+	a.luna("node set n1 vars.slurm=own")
+	a.lunaWithout("node set n1 vars.slurm= --dry-run", "lose")
+	a.luna("cluster set vars.slurm=", "n2 will lose the variable slurm")
+	a.luna("node set n1 vars.slurm=", "n1 will lose the variable slurm")
 }
 
 func TestFileThatNoNodeGets(t *testing.T) {
@@ -135,4 +147,14 @@ func TestFileThatNoNodeGets(t *testing.T) {
 	a.lunaWithout("file add %g:/motd content=a", "no node gets")
 	a.luna("file add /motd content=a", "no node gets file '/motd'", "luna file list --node n1")
 	a.lunaWithout("file add @unused:/motd content=a", "no node gets")
+}
+
+func TestRenamedInterfaceInADocument(t *testing.T) {
+	t.Parallel()
+	a := newSmallSite(t, nil)
+	_, err := a.head.Client.Apply(t.Context(), []byte(`{"luna":1,"groups":{"g":{"interfaces":{"ibp1":{"4":"far"}}}},
+		"nodes":{"n1":{"interfaces":{"ibp1":{"4":"10.2.0.1"}}}}}`), "")
+	if err == nil || !strings.Contains(err.Error(), "taken by node 'n1' on another interface. To rename") {
+		t.Errorf("got %v, want the advice to rename the interface", err)
+	}
 }

@@ -10,14 +10,16 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// lostFiles names the files that nodes lose with their group or a tag, and the templates that no longer list them.
+// lostFiles names the files that nodes lose with their group or a tag, the variables that they lose, and the templates that no longer
+// list them.
 func lostFiles(before, after *inventory.Inventory) []string {
 	if before.Count("file") == 0 {
 		return nil
 	}
 	moved := render.Moved(before, after)
+	variables := aboutNodes(lostVariables(before, after), "will lose")
 	if len(moved) == 0 {
-		return nil
+		return variables
 	}
 	losers := map[string][]string{}
 	for _, n := range moved {
@@ -30,15 +32,18 @@ func lostFiles(before, after *inventory.Inventory) []string {
 			losers[text] = append(losers[text], n.Name)
 		}
 	}
-	return slices.Concat(aboutNodes(losers, "will lose"), aboutNodes(lostVariables(before, after, moved), "will lose"),
-		aboutNodes(unlisted(before, after, moved), "will be missing from"))
+	return slices.Concat(aboutNodes(losers, "will lose"), variables, aboutNodes(unlisted(before, after, moved), "will be missing from"))
 }
 
-// lostVariables returns the nodes that lose a variable of their former group which a template names, by the variable and the templates.
-func lostVariables(before, after *inventory.Inventory, moved []*inventory.Node) map[string][]string {
+// lostVariables returns the nodes that lose a variable which a template names, by the variable and the templates.
+func lostVariables(before, after *inventory.Inventory) map[string][]string {
+	nodes := inventory.ChangedNodes(before, after)
+	if before.Revision("group") != after.Revision("group") || before.Revision("cluster") != after.Revision("cluster") {
+		nodes = slices.Collect(after.Nodes())
+	}
 	found := map[string][]string{}
 	readers := map[string]string{}
-	for _, n := range moved {
+	for _, n := range nodes {
 		for _, name := range render.LostVariables(before, after, n) {
 			if _, isKnown := readers[name]; !isKnown {
 				readers[name] = plural.List(render.TemplatesWith(after, name))

@@ -54,7 +54,11 @@ func claim(tx *inventory.Tx, n *inventory.Network, o inventory.Owner) error {
 		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s belongs to %s", o.Addr, by)
 	}
 	if has, ok := tx.Owner(o.Addr); ok {
-		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s is taken by %s", o.Addr, ownerName(&tx.Inventory, has))
+		owner := ownerName(&tx.Inventory, has)
+		if has.Type == inventory.OwnerNode && has.ID == o.ID {
+			owner += " on another interface. To rename that one, run `luna group set GROUP -i OLD --rename NEW`"
+		}
+		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s is taken by %s", o.Addr, owner)
 	}
 	if o.Type == inventory.OwnerSwitch || o.Type == inventory.OwnerOtherDev {
 		if err := checkRetired(tx, n, o.Addr); err != nil {

@@ -2,7 +2,6 @@ package render
 
 import (
 	"bytes"
-	"cmp"
 	"regexp"
 	"slices"
 	"text/template/parse"
@@ -36,23 +35,35 @@ func Lost(before, after *inventory.Inventory, is *inventory.Node) []*inventory.F
 	return slices.DeleteFunc(FilesOf(before, was), func(f *inventory.File) bool { return kept[planFile(f).Path] })
 }
 
-// LostVariables returns the names of the variables that a moved node had from its former group, and no longer has.
+// LostVariables returns the names of the variables that a node had, and no longer has.
 func LostVariables(before, after *inventory.Inventory, is *inventory.Node) (names []string) {
-	was, _ := before.NodeByID(is.ID)
-	former, _ := before.GroupByID(was.Group)
-	present, _ := after.GroupByID(is.Group)
-	cluster, _ := after.Cluster()
-	for name := range former.Vars {
-		if former.ID != present.ID && cmp.Or(is.Vars[name], present.Vars[name], cluster.Vars[name]) == "" {
-			names = append(names, name)
+	was, existed := before.NodeByID(is.ID)
+	if !existed {
+		return nil
+	}
+	kept := variablesOf(after, is)
+	for _, vars := range variablesOf(before, was) {
+		for name := range vars {
+			isKept := slices.ContainsFunc(kept, func(v inventory.Vars) bool { return v[name] != "" })
+			if !isKept && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
 		}
 	}
 	return names
 }
 
-// TemplatesWith returns the names of the templates that read a variable by its name. It leaves out secret ones.
+// variablesOf returns the variables of a node, of its group and of the cluster.
+func variablesOf(inv *inventory.Inventory, n *inventory.Node) []inventory.Vars {
+	g, _ := inv.GroupByID(n.Group)
+	cluster, _ := inv.Cluster()
+	return []inventory.Vars{n.Vars, g.Vars, cluster.Vars}
+}
+
+// TemplatesWith returns the names of the templates that read a variable with index, which unlike .Vars.NAME does not fail without
+// it. It leaves out secret ones.
 func TemplatesWith(inv *inventory.Inventory, variable string) (names []string) {
-	reads := regexp.MustCompile(`\.Vars(\.|\s+")` + regexp.QuoteMeta(variable) + `\b`)
+	reads := regexp.MustCompile(`\.Vars\s+"` + regexp.QuoteMeta(variable) + `"`)
 	for f := range inv.Files() {
 		if !f.Template || f.Secret {
 			continue
