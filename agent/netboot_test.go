@@ -330,6 +330,9 @@ func TestSourcesOfAnEntry(t *testing.T) {
 	}
 	s.luna("netboot set tool files="+dvd+","+dvd+"/.treeinfo", "left out: "+dvd+"/.git. If")
 	s.luna("netboot show tool", ".treeinfo")
+	other := filepath.Join(t.TempDir(), "ks.cfg")
+	noError(t, os.WriteFile(other, []byte("other"), 0o644))
+	s.refused("netboot set tool files+="+other+","+dvd+"/ks.cfg", "two different files with the name ks.cfg")
 	for options, missing := range map[string]string{
 		"inst.repo=${luna-files}~a=${luna-files}/~b=${luna-files}/images/~c=${luna-files}/ks.cfg?x=1": "",
 		"ds=nocloud;s=${luna-files}/images/;h=a~b=${luna-files}/${luna-node}.cfg":                     "",

@@ -122,8 +122,11 @@ func changedFiles(sources *input.BootSources, whole, added, removed string, take
 		files = slices.Delete(files, at, at+1)
 	}
 	more, err := sources.Files(added, takesDirectories)
+	isAdded := map[string]bool{} // the head refuses two new files with one name
 	for _, f := range more {
-		if at := find(f.Name); at >= 0 {
+		isFirst := !isAdded[f.Name]
+		isAdded[f.Name] = true
+		if at := find(f.Name); at >= 0 && isFirst {
 			files[at] = f
 		} else {
 			files = append(files, f)
