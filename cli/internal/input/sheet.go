@@ -140,13 +140,15 @@ func noHeader(file string, rows []row) error {
 	if r.hasAddress() && len(r.cells) > 2 { // no header, so a later cell can have a password
 		r.cells = []string{r.cells[0], "..."}
 	}
-	if strings.HasSuffix(r.cell(0), ":") {
+	if yamlKey.MatchString(r.cell(0)) {
 		return r.errorAt(file, 0, "this looks like YAML, but luna import reads only tables, the nodes.conf and the node exports of Warewulf, and the output of lsdef -z of xCAT. "+
 			"luna apply reads the YAML of Luna, and a table needs a column 'name'")
 	}
 	return r.errorAt(file, 0, "no column is called 'name' or 'hostname' in '%.80s': add a line with the names of the columns, or give --column 'TITLE=name'",
 		strings.ToValidUTF8(strings.Join(r.cells, ", "), "?"))
 }
+
+var yamlKey = lazyregexp.New(`^\w+: |:$`)
 
 // separatorLine matches the first line with which a file tells Excel its delimiter.
 var separatorLine = lazyregexp.New(`^"?sep=([,;\t|])"?[,;\t]*\n`)

@@ -229,7 +229,7 @@ func (c *converter) timeServers(object string, n *network, values []value) []net
 			others = append(others, v)
 			continue
 		}
-		command := fmt.Sprintf("luna network set %s ntp_servers+=$(getent ahostsv4 %s | sed 's/ .*//;q')", n.name, v.text)
+		command := fmt.Sprintf("luna network set %s ntp_servers+=$( (getent ahostsv4 %s || echo %[2]s) | sed 's/ .*//;q')", n.name, v.text)
 		c.advise(object, v, "a network needs the address of the time server "+v.text, command)
 	}
 	return c.servers(object, others...)

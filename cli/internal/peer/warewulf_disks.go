@@ -57,7 +57,7 @@ func (w *warewulf) disks(n *node, f nodeFields) {
 			n.storage.layout = layout
 			useAll(d.values...)
 			w.alert(n.name, whole, "the field disks of the group selects the disk by {"+d.match+"}. The first boot stops at the old partitions. "+
-				"Check with luna why that only this disk matches, and then run luna node reinstall --wipe")
+				"Check with luna why that only this disk matches, and then run luna node reinstall NODE --wipe")
 		}
 		for _, v := range d.values {
 			v.ifUnused("the import sets no layout for the disk")

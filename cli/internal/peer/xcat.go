@@ -284,7 +284,7 @@ func (x *xcat) image(n *node, o *stanza) {
 	case "install", "sysclone":
 		n.storage.rootOnDisk = true
 		x.alert(n.name, method, "a new group gets root=disk, but the installer stops at the system that xCAT has installed. "+
-			"luna node set localboot=yes boots this system. To replace it, select the disk in the field disks, and run luna node reinstall --wipe")
+			"luna node set NODE localboot=yes boots this system. To replace it, select the disk in the field disks, and run luna node reinstall NODE --wipe")
 	case "statelite":
 		x.drop(n.name, method, "the node becomes diskless without persistent files, and loses its changes at each boot")
 	default:
