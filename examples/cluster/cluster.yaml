@@ -55,6 +55,7 @@ nodes:
       eno2: {"4": 192.0.2.20}
 
 # The files of single groups, and the commands that a sync runs after it has changed a file. The directory files has the rest.
+# A further group of compute nodes needs a copy of the first two entries with its own name, or its nodes start no slurmd.
 files:
   "%compute:/etc/systemd/system/multi-user.target.wants/slurmd.service":
     link: /lib/systemd/system/slurmd.service
