@@ -332,6 +332,10 @@ func TestSourcesOfAnEntry(t *testing.T) {
 	s.luna("netboot show tool", ".treeinfo")
 	other := filepath.Join(t.TempDir(), "ks.cfg")
 	noError(t, os.WriteFile(other, []byte("other"), 0o644))
+	s.luna("netboot set tool files+=" + other + "," + other)
+	if files := s.luna("netboot get tool files"); strings.Count(files, "ks.cfg") != 1 {
+		t.Errorf("a file that was given twice is not stored once: %s", files)
+	}
 	s.refused("netboot set tool files+="+other+","+dvd+"/ks.cfg", "two different files with the name ks.cfg")
 	for options, missing := range map[string]string{
 		"inst.repo=${luna-files}~a=${luna-files}/~b=${luna-files}/images/~c=${luna-files}/ks.cfg?x=1": "",

@@ -66,7 +66,10 @@ func (b *BootSources) Files(list string, takesDirectories bool) ([]BootFile, err
 			if err := f.measure(); err != nil {
 				return nil, err
 			}
-			all = append(all, f)
+			isRepeated := slices.ContainsFunc(all, func(other BootFile) bool { return other.NetbootFile == f.NetbootFile })
+			if !isRepeated {
+				all = append(all, f)
+			}
 		}
 	}
 	return all, nil
