@@ -148,7 +148,7 @@ func noHeader(file string, rows []row) error {
 		strings.ToValidUTF8(strings.Join(r.cells, ", "), "?"))
 }
 
-var yamlKey = lazyregexp.New(`^\w+: |:$`)
+var yamlKey = lazyregexp.New(`^[a-z][\w ]*: |:$`)
 
 // separatorLine matches the first line with which a file tells Excel its delimiter.
 var separatorLine = lazyregexp.New(`^"?sep=([,;\t|])"?[,;\t]*\n`)

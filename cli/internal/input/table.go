@@ -165,7 +165,8 @@ func (t *tableReader) hasNoNode(r row) bool {
 	// A sentence is a remark. A row with a different delimiter is an error.
 	words := row{cells: strings.Fields(name)}
 	isRemark := read > 1 && strings.Join(r.cells, "") == name && len(words.cells) > 1 && !words.hasAddress() && !strings.ContainsAny(name, ",;\t|")
-	return isRemark || totalRow.MatchString(cmp.Or(name, r.cell(0)))
+	isBesideTotal := !strings.ContainsFunc(name, unicode.IsLetter) && slices.ContainsFunc(r.cells, totalRow.MatchString) // the count is no name
+	return isRemark || isBesideTotal || totalRow.MatchString(name)
 }
 
 // add adds the node in a row, if the row has one.
