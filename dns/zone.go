@@ -301,7 +301,7 @@ func (b *builder) forward(s served) {
 		b.notice(s.Network, "networks '%s' and '%s' share a zone, because DNS ignores the case of letters: rename one with luna network rename", d.network, s.Name)
 	}
 	if s.HasZone() {
-		b.add(d, address(s.zone, s.ns.addr), source{network: s.Name, what: s.ns.what})
+		b.add(d, address(s.zone, s.NSIP), source{network: s.Name, what: s.ns.what})
 		b.add(d, address(s.ns.name+"."+s.zone, s.ns.addr), source{network: s.Name, what: s.ns.what})
 	}
 	for _, h := range s.hosts {

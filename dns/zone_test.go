@@ -181,6 +181,7 @@ func TestNameOfAHeadLeadsToIt(t *testing.T) {
 	for name, want := range map[string]string{
 		"h1.cluster": "10.30.0.1", "h2.cluster": "10.30.0.2", "h1.storage": "10.60.0.254", "h2.storage": "10.60.0.253",
 		"h1.routed": "10.30.0.1", "master.floating": "10.50.0.254", "h2.second": "10.70.0.254",
+		"cluster": "10.30.0.254", "storage": "10.60.0.254",
 	} {
 		if got := addresses[name]; len(got) != 1 || got[0] != ip(want) {
 			t.Errorf("%s has the addresses %v, want %s", name, got, want)
