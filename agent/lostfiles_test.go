@@ -140,6 +140,21 @@ func TestMovesNameLostVariables(t *testing.T) {
 	a.luna("node set n1 vars.slurm=", "n1 will lose the variable slurm")
 }
 
+func TestSpellingsOfALostVariable(t *testing.T) {
+	t.Parallel()
+	a := newSmallSite(t, nil)
+	a.luna("group clone g bare")
+	a.luna("group set g vars.slurm=yes")
+	a.luna("file add /raw template=yes content={{index~.Vars~`slurm`}}")
+	a.luna(`file add /variable template=yes content={{$v:=.Node.Vars}}{{index~$v~"slurm"}}`)
+	a.luna(`file add /with template=yes content={{with~.Vars}}{{index~.~"slurm"}}{{end}}`)
+	a.luna(`file add /x-comment template=yes content={{/*index~.Vars~"slurm"*/}}`)
+	a.luna(`file add /x-other template=yes content={{if~false}}{{index~.Node.Interfaces~"slurm"}}{{end}}`)
+	const move = "node set n1 group=bare --dry-run"
+	a.luna(move, "n1 will lose the variable slurm", "/raw", "/variable", "/with")
+	a.lunaWithout(move, "/x-")
+}
+
 func TestFileThatNoNodeGets(t *testing.T) {
 	t.Parallel()
 	a := newSmallSite(t, nil)

@@ -2,7 +2,7 @@ package render
 
 import (
 	"bytes"
-	"regexp"
+	"path"
 	"slices"
 	"text/template/parse"
 
@@ -63,22 +63,41 @@ func variablesOf(inv *inventory.Inventory, n *inventory.Node) []inventory.Vars {
 // TemplatesWith returns the names of the templates that read a variable with index, which unlike .Vars.NAME does not fail without
 // it. It leaves out secret ones.
 func TemplatesWith(inv *inventory.Inventory, variable string) (names []string) {
-	reads := regexp.MustCompile(`\.Vars\s+"` + regexp.QuoteMeta(variable) + `"`)
+	r := New(inv)
+	reads := func(c *parse.CommandNode) bool {
+		return slices.Contains(constantIndex(c), variable) && mayBeVars(c.Args[1])
+	}
 	for f := range inv.Files() {
-		if !f.Template || f.Secret {
-			continue
-		}
-		if content, _ := f.Bytes(); reads.Match(content) { // an invalid content reads nothing
+		if !f.Secret && slices.ContainsFunc(r.calls(f, "index"), reads) {
 			names = append(names, f.Name)
 		}
 	}
 	return names
 }
 
+// mayBeVars is false for an argument that ends in another field than Vars. The dot and $NAME can hold anything.
+func mayBeVars(argument parse.Node) bool {
+	lastField := path.Ext(argument.String())
+	return lastField == ".Vars" || lastField == "." || lastField == ""
+}
+
 // Selections returns the constant arguments of the function nodes in a template.
 func (r *Renderer) Selections(f *inventory.File) (all []string) {
-	content, _ := f.Bytes() // an invalid content selects nothing
-	if !f.Template || !bytes.Contains(content, []byte("nodes")) {
+	for _, c := range r.calls(f, "nodes") {
+		if selection, isText := c.Args[len(c.Args)-1].(*parse.StringNode); isText {
+			all = append(all, selection.Text)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
+// calls returns the calls of a function that begin a pipeline in a template. An invalid template has none.
+func (r *Renderer) calls(f *inventory.File, function string) (all []*parse.CommandNode) {
+	if !f.Template {
+		return nil
+	}
+	content, _ := f.Bytes()
+	if !bytes.Contains(content, []byte(function)) {
 		return nil
 	}
 	t, err := r.source(f).parse(content)
@@ -87,19 +106,15 @@ func (r *Renderer) Selections(f *inventory.File) (all []string) {
 	}
 	for _, defined := range t.Templates() {
 		walk(defined.Root, func(n parse.Node) {
-			if p, isPipe := n.(*parse.PipeNode); isPipe {
-				all = append(all, selectionIn(p.Cmds[0])...)
+			if p, isPipe := n.(*parse.PipeNode); isPipe && isCallOf(function, p.Cmds[0]) {
+				all = append(all, p.Cmds[0])
 			}
 		})
 	}
-	return slices.Compact(slices.Sorted(slices.Values(all)))
+	return all
 }
 
-func selectionIn(c *parse.CommandNode) []string {
-	function, isFunction := c.Args[0].(*parse.IdentifierNode)
-	selection, isText := c.Args[len(c.Args)-1].(*parse.StringNode)
-	if isFunction && function.Ident == "nodes" && isText {
-		return []string{selection.Text}
-	}
-	return nil
+func isCallOf(function string, c *parse.CommandNode) bool {
+	name, isFunction := c.Args[0].(*parse.IdentifierNode)
+	return isFunction && name.Ident == function
 }
