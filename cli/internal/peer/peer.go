@@ -91,6 +91,12 @@ type Image struct {
 	Tree string // the probable directory on the server of the other program, or ""
 }
 
+// fileWithNodes tells, for each program, which of its files Read needs.
+var fileWithNodes = map[string]string{
+	Warewulf: "nodes.conf, and keep warewulf.conf in the same directory",
+	XCAT:     "the output of `lsdef -z all`",
+}
+
 // Read converts a file that Recognize has accepted. The name of the file is for messages.
 func Read(file string, content []byte, o Options) (Result, error) {
 	text := textfile.UnixLines(textfile.Decode(content))
@@ -107,7 +113,7 @@ func Read(file string, content []byte, o Options) (Result, error) {
 		readWarewulf(s, text, o)
 	}
 	if s.err == nil && len(s.nodes)+len(s.networks)+len(s.devices) == 0 {
-		return Result{}, input.BadFile("%s has no node in it", file)
+		return Result{}, input.BadFile("%s has no node in it: import %s", file, fileWithNodes[s.program])
 	}
 	if s.err != nil {
 		return Result{}, s.err

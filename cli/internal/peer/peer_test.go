@@ -101,10 +101,11 @@ func TestOtherFiles(t *testing.T) {
 func TestErrors(t *testing.T) {
 	const device, object = "nodes:\n  n1:\n    network devices:\n      default:\n", "n1:\n  objtype=node\n"
 	for text, want := range map[string]string{
-		"nodes: {}\n":                   "f has no node",
-		"nodes:\n  - n1\n":              "f:2: 'nodes' must have keys",
-		"nodes:\n  n1: {}\n  n1: {}\n":  "f:3: 'n1' stands here for the second time",
-		"nodes:\n  n1:\n\tcomment: x\n": "f:3: this is not valid YAML",
+		"WW_INTERNAL: 45\nipaddr: 10.0.0.9\n":                                    "f has no node in it: import nodes.conf",
+		"nodes: {}\n":                                                            "f has no node",
+		"nodes:\n  - n1\n":                                                       "f:2: 'nodes' must have keys",
+		"nodes:\n  n1: {}\n  n1: {}\n":                                           "f:3: 'n1' stands here for the second time",
+		"nodes:\n  n1:\n\tcomment: x\n":                                          "f:3: this is not valid YAML",
 		"nodes:\n  n1:\n    ipmi:\n      password: *Hunter2\n":                   "f:4: this is not valid YAML: a value that begins with '*' needs quotes",
 		"nodes:\n  n1: &a\n    <<: *a\n":                                         "f:2: a node must have keys",
 		device + "        ipaddr: 10.0.0.300\n":                                  "f:5: network devices.default.ipaddr: '10.0.0.300' is not an IP address",
