@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
+	"strings"
 
 	"github.com/cavaliergopher/cpio"
 	"github.com/klauspost/compress/zstd"
@@ -14,8 +16,8 @@ import (
 )
 
 // UnpackInitrd unpacks an initrd into an empty directory. An initrd consists of cpio archives. The last archives can be
-// compressed with zstd or gzip. Device files are left out, because the kernel creates
-// them in /dev. Set-user-ID bits are left out too, because all programs of an initrd run as root.
+// compressed with zstd or gzip. What Linux would not unpack is an error: see init/initramfs.c. Device files are left out, because
+// the kernel creates them in /dev. Set-user-ID bits are left out too, because all programs of an initrd run as root.
 func UnpackInitrd(r io.Reader, dir string) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -23,34 +25,53 @@ func UnpackInitrd(r io.Reader, dir string) error {
 	}
 	defer root.Close()
 	in := bufio.NewReaderSize(r, 1<<20)
-	for {
-		magic, err := in.Peek(4)
-		switch {
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil:
+	magic, err := unpackPlain(in, root)
+	if err != nil || magic == "" {
+		return err
+	}
+	var content io.Reader
+	switch {
+	case magic == "\x28\xb5\x2f\xfd":
+		d, err := zstd.NewReader(in)
+		if err != nil {
 			return err
-		case magic[0] == 0: // padding
-			_, _ = in.ReadByte()
-		case string(magic) == "0707":
-			if err := unpackCPIO(in, root); err != nil {
-				return err
-			}
-		case string(magic) == "\x28\xb5\x2f\xfd":
-			d, err := zstd.NewReader(in)
-			if err != nil {
-				return err
-			}
-			defer d.Close()
-			return UnpackInitrd(d, dir)
-		case string(magic[:2]) == "\x1f\x8b":
-			d, err := gzip.NewReader(in)
-			if err != nil {
-				return err
-			}
-			return UnpackInitrd(d, dir)
+		}
+		defer d.Close()
+		content = d
+	case strings.HasPrefix(magic, "\x1f\x8b"):
+		if content, err = gzip.NewReader(in); err != nil {
+			return err
+		}
+	default:
+		return fmt.Errorf("the initrd has an unknown format (%x)", magic)
+	}
+	magic, err = unpackPlain(bufio.NewReaderSize(content, 1<<20), root)
+	if err != nil || magic == "" {
+		return err
+	}
+	return fmt.Errorf("the compressed part of the initrd has more than cpio archives (%x), and Linux unpacks no nested compression", magic)
+}
+
+// unpackPlain unpacks uncompressed archives, and returns the first bytes of what follows them, or "" at the end.
+func unpackPlain(in *bufio.Reader, root *os.Root) (magic string, err error) {
+	const alignment = 4
+	rest := &io.LimitedReader{R: in, N: math.MaxInt64} // counts the bytes
+	for {
+		offset := math.MaxInt64 - rest.N
+		start, err := in.Peek(4)
+		switch {
+		case err != nil && !errors.Is(err, io.EOF):
+			return "", err
+		case len(start) > 0 && start[0] == 0:
+			_, _ = io.CopyN(io.Discard, rest, 1) // padding
+		case string(start) != "0707":
+			return string(start), nil
+		case offset%alignment != 0:
+			return "", errors.New("an archive of the initrd does not start at a multiple of four bytes, as Linux demands")
 		default:
-			return fmt.Errorf("the initrd has an unknown format (%x)", magic)
+			if err := unpackCPIO(rest, root); err != nil {
+				return "", err
+			}
 		}
 	}
 }

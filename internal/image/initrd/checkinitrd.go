@@ -11,10 +11,10 @@ import (
 // requiredFiles are the files without which a node cannot start the installer in the complete initrd.
 var requiredFiles = []string{"/init", "/etc/initrd-release", "/usr/bin/luna-install"}
 
-// checkInitrd unpacks the initrd dir/name as a node does, and verifies that the initrd has the required files. scratch is
+// checkInitrd unpacks an initrd as a node does, and verifies that it has the required files. scratch is
 // the name of a new directory, which the caller removes.
-func checkInitrd(dir, name, scratch string) error {
-	in, err := openResult(dir, name)
+func checkInitrd(path, scratch string) error {
+	in, err := os.Open(path)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
 package initrd
 
-// MoveResult is moveResult, for tests.
-var MoveResult = moveResult
+// JoinResult is joinResult, for tests.
+var JoinResult = joinResult

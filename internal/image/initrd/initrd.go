@@ -31,6 +31,7 @@ var defaultDrivers string
 const (
 	moduleDir = "usr/lib/dracut/modules.d/95luna" // the dracut module, in the tree
 	buildDir  = ".luna"                           // the results of the build, in the overlay
+	upperDir  = "upper"                           // of the overlay, in the work directory
 	// workPrefix is the prefix of temporary directories.
 	workPrefix = "luna-initrd-"
 )
@@ -160,7 +161,7 @@ func (spec InitrdSpec) runDracut(ctx context.Context, drivers *kmod.Kernel, drac
 		return nil, err
 	}
 	defer os.RemoveAll(work)
-	upper := filepath.Join(work, "upper")
+	upper := filepath.Join(work, upperDir)
 	if err := spec.installModule(upper, drivers); err != nil {
 		return nil, fmt.Errorf("install the dracut module: %w", err)
 	}
@@ -191,14 +192,11 @@ func (spec InitrdSpec) runDracut(ctx context.Context, drivers *kmod.Kernel, drac
 	if names := strings.Fields(string(missing)); len(names) > 0 {
 		spec.Warn(fmt.Sprintf("kernel %s has no driver '%s'", spec.KernelVersion, strings.Join(names, "', '")))
 	}
-	if err := checkInitrd(upper, buildDir+"/initrd", filepath.Join(work, "unpacked")); err != nil {
-		return nil, err
-	}
 	microcode, err := drivers.MicrocodeArchive()
 	if err != nil {
 		return nil, err
 	}
-	return nil, moveResult(microcode, upper, buildDir+"/initrd", spec.Out)
+	return nil, finishInitrd(microcode, work, compress, spec.Out)
 }
 
 // isolated returns the environment for dracut and its tools. The directories with dracut's configuration are empty,
@@ -307,61 +305,6 @@ func (spec InitrdSpec) command(dracut, compress string) []string {
 		"--compress", compress,
 		"/" + buildDir + "/initrd",
 	}
-}
-
-// tools are the commands that dracut runs or copies into the initrd, with their packages.
-var tools = []struct{ command, debian, rhel string }{
-	{"dracut", "dracut", "dracut"},
-	{"bash", "bash", "bash"},
-	{"cpio", "cpio", "cpio"},
-	{"find", "findutils", "findutils"},
-	{"sed", "sed", "sed"},
-	{"gzip", "gzip", "gzip"},
-	{"modprobe", "kmod", "kmod"},
-	{"udevadm", "udev", "systemd-udev"},
-	{"mount", "mount", "util-linux"},
-	{"switch_root", "util-linux", "util-linux"},
-}
-
-// HasDracut reports whether a tree has dracut, which [BuildInitrd] needs.
-func HasDracut(tree string) bool { return sandbox.CommandIn(tree, sandbox.BuildPath, "dracut") != "" }
-
-// findTools returns the path of dracut and its compressor: zstd if the kernel and the tree support it,
-// else none. If a tool is missing, the error names its package.
-func findTools(tree string, kernel Kernel) (dracut, compress string, err error) {
-	var missing []string
-	for _, t := range tools {
-		if sandbox.CommandIn(tree, sandbox.BuildPath, t.command) != "" {
-			continue
-		}
-		packages := t.debian
-		if t.rhel != t.debian {
-			packages = fmt.Sprintf("%s (Debian) or %s (RHEL family)", t.debian, t.rhel)
-		}
-		missing = append(missing, fmt.Sprintf("%s is missing: install %s in the image", t.command, packages))
-	}
-	if len(missing) > 0 {
-		return "", "", errors.New(strings.Join(missing, "; "))
-	}
-	compress = "cat" // see moveResult
-	if sandbox.CommandIn(tree, sandbox.BuildPath, "zstd") != "" && ReadsZstd(tree, kernel) {
-		compress = "zstd -q -9 -T2" // the output is the same for any number of threads above one
-	}
-	return sandbox.CommandIn(tree, sandbox.BuildPath, "dracut"), compress, nil
-}
-
-// ReadsZstd reports whether a kernel can decompress an initrd with zstd, according to its configuration.
-func ReadsZstd(tree string, kernel Kernel) bool { return HasOption(tree, kernel, "CONFIG_RD_ZSTD") }
-
-// HasOption reports whether the configuration of a kernel is in the tree, and sets an option to "y".
-func HasOption(tree string, kernel Kernel, option string) bool {
-	for _, config := range []string{"boot/config-" + kernel.Version, "lib/modules/" + kernel.Version + "/config", "usr/lib/modules/" + kernel.Version + "/config"} {
-		if file, ok := sandbox.FileIn(tree, config); ok {
-			text, err := os.ReadFile(file)
-			return err == nil && bytes.Contains(text, []byte("\n"+option+"=y\n"))
-		}
-	}
-	return false
 }
 
 var (

@@ -223,14 +223,16 @@ func TestInitrdErrors(t *testing.T) {
 		change func(*initrd.InitrdSpec)
 		want   string
 	}{
-		"no kernel":     {without("vmlinuz"), nil, "no kernels installed in"},
-		"wrong one":     {full, func(s *initrd.InitrdSpec) { s.KernelVersion = "2" }, "kernel '2' is not installed: available are '1'"},
-		"no depmod":     {without("modules.dep"), nil, "kernel 1 has no modules.dep: run 'depmod 1' in the image"},
-		"no dracut":     {without("dracut"), nil, "dracut is missing: install dracut in the image"},
-		"no udev":       {without("udevadm"), nil, "udevadm is missing: install udev (Debian) or systemd-udev (RHEL family) in the image"},
-		"no two":        {without("cpio", "gzip"), nil, "cpio is missing: install cpio in the image; gzip is missing: install gzip in the image"},
-		"needed module": {full, func(s *initrd.InitrdSpec) { s.AddModules, s.NeedModules = []string{"fips"}, []string{"fips"} }, "need the dracut module 'fips'"},
-		"dracut fails":  {full, nil, "run /usr/bin/dracut: "},
+		"no kernel":      {without("vmlinuz"), nil, "no kernels installed in"},
+		"wrong one":      {full, func(s *initrd.InitrdSpec) { s.KernelVersion = "2" }, "kernel '2' is not installed: available are '1'"},
+		"no depmod":      {without("modules.dep"), nil, "kernel 1 has no modules.dep: run 'depmod 1' in the image"},
+		"no dracut":      {without("dracut"), nil, "dracut is missing: install dracut in the image"},
+		"no udev":        {without("udevadm"), nil, "udevadm is missing: install udev (Debian) or systemd-udev (RHEL family) in the image"},
+		"no two":         {without("cpio", "gzip"), nil, "cpio is missing: install cpio in the image; gzip is missing: install gzip in the image"},
+		"no switch_root": {without("switch_root"), nil, "switch_root is missing: install util-linux-extra (Debian, Ubuntu)"},
+		"3cpio suffices": {append(without("cpio"), "usr/bin/3cpio"), nil, "run /usr/bin/dracut: "},
+		"needed module":  {full, func(s *initrd.InitrdSpec) { s.AddModules, s.NeedModules = []string{"fips"}, []string{"fips"} }, "need the dracut module 'fips'"},
+		"dracut fails":   {full, nil, "run /usr/bin/dracut: "},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

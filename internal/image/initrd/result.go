@@ -36,36 +36,45 @@ func openResult(dir, name string) (*os.File, error) {
 	return in, nil
 }
 
-// moveResult writes prefix and the result of a build, dir/name, to the path to, completely or not at all. An uncompressed
-// result is compressed with gzip, in a third of the time that the gzip of the tree would need.
-func moveResult(prefix []byte, dir, name, to string) error {
+// joinResult writes prefix and the result of a build, dir/name, to the path to. If the build had noCompressor, the result is
+// compressed with gzip, in a third of the time that the gzip of the tree would need. Its first bytes do not tell:
+// dracut 112 puts a plain archive before the compressed one.
+func joinResult(prefix []byte, dir, name, compressor, to string) error {
 	in, err := openResult(dir, name)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	part := to + ".part"
-	err = writeFile(part, 0o644, func(w io.Writer) error {
+	return writeFile(to, 0o644, func(w io.Writer) error {
 		if _, err := w.Write(prefix); err != nil {
 			return err
 		}
-		return copyCompressed(w, bufio.NewReader(in))
+		if compressor == noCompressor {
+			return copyCompressed(w, in)
+		}
+		_, err := io.Copy(w, in)
+		return err
 	})
-	if err == nil {
-		err = os.Rename(part, to)
+}
+
+// finishInitrd creates the initrd at the path to from the microcode and the result of dracut, completely or not at all.
+// The check reads the bytes that nodes get.
+func finishInitrd(microcode []byte, work, compressor, to string) error {
+	part := to + ".part"
+	defer os.Remove(part)
+	if err := joinResult(microcode, filepath.Join(work, upperDir), buildDir+"/initrd", compressor, part); err != nil {
+		return err
 	}
-	if err != nil {
-		return errors.Join(err, os.RemoveAll(part))
+	if err := checkInitrd(part, filepath.Join(work, "unpacked")); err != nil {
+		return err
+	}
+	if err := os.Rename(part, to); err != nil {
+		return err
 	}
 	return artifact.SyncDir(filepath.Dir(to))
 }
 
-func copyCompressed(w io.Writer, in *bufio.Reader) error {
-	const cpioMagic = "0707"
-	if start, _ := in.Peek(len(cpioMagic)); string(start) != cpioMagic {
-		_, err := io.Copy(w, in)
-		return err
-	}
+func copyCompressed(w io.Writer, in io.Reader) error {
 	buffered := bufio.NewWriterSize(w, 1<<20)
 	out, err := gzip.NewWriterLevel(buffered, 7)
 	if err != nil {

@@ -29,7 +29,7 @@ func TestResultOfBuildIsNoLink(t *testing.T) {
 		if name == "link to directory" {
 			file = "result/identity.json"
 		}
-		if err := initrd.MoveResult(nil, upper, file, out); err == nil {
+		if err := initrd.JoinResult(nil, upper, file, "cat", out); err == nil {
 			t.Errorf("%s: accepted", name)
 		}
 		if _, err := os.Stat(out); err == nil {
