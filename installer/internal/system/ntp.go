@@ -1,6 +1,8 @@
 package system
 
 import (
+	"io/fs"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -15,14 +17,18 @@ import (
 type timeClient struct {
 	program string
 	files   []string // with lines "server ADDRESS"; nil: systemd-timesyncd
+	dropIns []string // patterns of files that the first one includes
 	units   []string // the first existing unit starts the program
 }
 
 var timeClients = []timeClient{
-	{"usr/sbin/chronyd", []string{"etc/chrony/chrony.conf", "etc/chrony.conf"}, []string{"chrony.service", "chronyd.service"}},
-	{"usr/sbin/ntpd", []string{"etc/ntpsec/ntp.conf", "etc/ntp.conf"}, []string{"ntpsec.service", "ntp.service", "ntpd.service"}},
-	{"usr/lib/systemd/systemd-timesyncd", nil, []string{"systemd-timesyncd.service"}},
-	{"lib/systemd/systemd-timesyncd", nil, []string{"systemd-timesyncd.service"}},
+	{
+		program: "usr/sbin/chronyd", files: []string{"etc/chrony/chrony.conf", "etc/chrony.conf"},
+		dropIns: []string{"etc/chrony/conf.d/*.conf", "etc/chrony.d/*.conf"}, units: []string{"chrony.service", "chronyd.service"},
+	},
+	{program: "usr/sbin/ntpd", files: []string{"etc/ntpsec/ntp.conf", "etc/ntp.conf"}, units: []string{"ntpsec.service", "ntp.service", "ntpd.service"}},
+	{program: "usr/lib/systemd/systemd-timesyncd", units: []string{"systemd-timesyncd.service"}},
+	{program: "lib/systemd/systemd-timesyncd", units: []string{"systemd-timesyncd.service"}},
 }
 
 const timesyncdFile = "etc/systemd/timesyncd.conf.d/90-luna.conf"
@@ -63,7 +69,8 @@ const (
 )
 
 var (
-	sourceRE = lazyregexp.New(`(?m)^[ \t]*(server|pool)[ \t]`)
+	// Ubuntu has its pools in a sourcedir. They use NTS, and chrony trusts no plain server while they are unreachable.
+	sourceRE = lazyregexp.New(`(?m)^[ \t]*(server|pool|sourcedir)[ \t]`)
 	markRE   = lazyregexp.New(`(?m)^(` + replacedMark + `|` + addedMark + `.*\n)`)
 )
 
@@ -83,16 +90,29 @@ func (c timeClient) configure(t tree.Tree, p plan.Plan) error {
 	if at < 0 { // the package has no configuration file: use the path of RHEL
 		at = len(c.files) - 1
 	}
-	old, _ := t.Root.ReadFile(c.files[at]) // empty without the file
-	text := markRE.ReplaceAllString(string(old), "")
-	if len(p.TimeServers) > 0 {
-		text = strings.TrimSuffix(sourceRE.ReplaceAllString(text, replacedMark+"$0"), "\n") + "\n"
-		for _, a := range p.TimeServers {
-			text += addedMark + "server " + a.String() + " iburst\n"
+	for _, pattern := range c.dropIns {
+		names, _ := fs.Glob(t.Root.FS(), pattern) // the patterns are valid
+		for _, name := range names {
+			if err := replaceSources(t, name, len(p.TimeServers) > 0, nil); err != nil {
+				return err
+			}
 		}
+	}
+	return replaceSources(t, c.files[at], len(p.TimeServers) > 0, p.TimeServers)
+}
+
+// replaceSources restores the sources that a file has in the image. With disable, it then turns them into comments. It adds the servers.
+func replaceSources(t tree.Tree, name string, disable bool, servers []netip.Addr) error {
+	old, _ := t.Root.ReadFile(name) // empty without the file
+	text := markRE.ReplaceAllString(string(old), "")
+	if disable {
+		text = sourceRE.ReplaceAllString(text, replacedMark+"$0")
+	}
+	for _, a := range servers {
+		text = strings.TrimSuffix(text, "\n") + "\n" + addedMark + "server " + a.String() + " iburst\n"
 	}
 	if text == string(old) {
 		return nil
 	}
-	return t.Replace(c.files[at], text)
+	return t.Replace(name, text)
 }

@@ -165,6 +165,14 @@ func TestTimeServers(t *testing.T) {
 	}{
 		{[]string{"usr/sbin/chronyd", "etc/chrony/chrony.conf = " + chrony, "lib/systemd/system/chrony.service"}, "etc/chrony/chrony.conf", wantChrony, "chrony.service"},
 		{[]string{"usr/sbin/chronyd", "etc/chrony.conf = " + chrony, "usr/lib/systemd/system/chronyd.service"}, "etc/chrony.conf", wantChrony, "chronyd.service"},
+		{ // Ubuntu
+			[]string{"usr/sbin/chronyd", "etc/chrony/chrony.conf = sourcedir /etc/chrony/sources.d\n", "lib/systemd/system/chrony.service"},
+			"etc/chrony/chrony.conf", strings.Replace(wantChrony, chrony, "sourcedir /etc/chrony/sources.d\n", 1), "chrony.service",
+		},
+		{ // SUSE
+			[]string{"usr/sbin/chronyd", "etc/chrony.conf = include /etc/chrony.d/*.conf\n", "etc/chrony.d/pool.conf = " + chrony, "usr/lib/systemd/system/chronyd.service"},
+			"etc/chrony.d/pool.conf", replacedMark + chrony, "chronyd.service",
+		},
 		{[]string{"lib/systemd/systemd-timesyncd", "lib/systemd/system/systemd-timesyncd.service"}, timesyncdFile, "[Time]\nNTP=\nNTP=10.9.0.1\nNTP=fd00::1\n", "systemd-timesyncd.service"},
 		{nil, "", "", ""},
 	} {
