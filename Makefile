@@ -15,7 +15,7 @@ export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 LESS_GC := GOGC=400
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build build-native install install-client install-head packages release generate check test test-steps test-changed race lint pictures bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-kernel bench-cluster bench-root bench-swarm demo vagrant-test rocky-test soak soak-jobs clean
+.PHONY: help deps build build-native install install-client install-head packages release generate check test test-steps test-changed race lint pictures bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-kernel bench-cluster bench-root bench-swarm demo vagrant-test rocky-test distributions soak soak-jobs clean
 
 # The targets that install Debian packages say (root). On other systems, they run in a container.
 # CONTAINER=podman or CONTAINER=docker asks for the container on any system, and for any target.
@@ -320,6 +320,14 @@ vagrant-test: ## run the demo with three heads and two nodes as virtual machines
 
 rocky-test: deps build-native ## build the Containerfile for Rocky Linux, and run luna osimage test; needs the Internet (root)
 	test/containerfile.sh docs/containerfiles/Containerfile.rocky
+
+SYSTEMS ?= all
+LOGS = $(abspath $(DIST))/distributions
+
+distributions: deps build ## build and boot the recipes of the manual, and print rows for the support matrix; SYSTEMS="rocky-9 debian-13" selects; needs the Internet (root)
+	@rm -f '$(LOGS)/results.md'
+	@$(GO) test -vet=off -timeout 0 -v ./test/distributions -run TestSystems -systems '$(SYSTEMS)' -logs '$(LOGS)' -trees '$(abspath $(TREES))'; \
+		status=$$?; [ ! -e '$(LOGS)/results.md' ] || { echo; cat '$(LOGS)/results.md'; echo; echo 'The logs are in $(LOGS).'; }; exit $$status
 
 SOAK_DIR ?= .soak
 

@@ -45,6 +45,24 @@ jobs:
     with:
       arguments: bench-limits
 
+  distributions:
+    name: ${{ matrix.system }}
+    strategy:
+      fail-fast: false
+      matrix:
+        system:
+          - debian-13
+          - debian-testing
+          - rocky-9
+          - rocky-10
+          - ubuntu-24.04
+          - ubuntu-26.04
+          - leap-16
+    uses: ./.github/workflows/make.yml
+    with:
+      arguments: distributions SYSTEMS=${{ matrix.system }}
+      artifact: ${{ matrix.system }}-${{ github.run_attempt }}
+
   rocky:
     uses: ./.github/workflows/make.yml
     with:

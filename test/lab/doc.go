@@ -16,5 +16,5 @@
 // without a lock is dead.
 //
 // The package needs root, Linux network namespaces and the programs that deps.sh installs. [Check] lists missing
-// programs. Machines are always emulated (TCG): on virtual machines, /dev/kvm is often slower than the emulation.
+// programs. Machines are emulated (TCG) by default: on virtual machines, /dev/kvm is often slower than the emulation.
 package lab

@@ -88,6 +88,8 @@ type MachineConfig struct {
 	BMC string
 	// CPU replaces the default CPU, as a value of the option -cpu.
 	CPU string
+	// KVM runs the machine on two cores of the processor, in place of the emulation.
+	KVM bool
 	// MemoryMiB is the size of the memory. The default 1024 is enough for an image of about 300 MB in tmpfs.
 	MemoryMiB int
 	// DiskMiB is the size of the disk; 0 is no disk. The firmware boots from the disk only after the network. A new
@@ -196,11 +198,11 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 	}
 	machine := qemu.Machine{
 		Name: m.name, Arch: qemu.AMD64, UEFI: config.Firmware != BIOS, SecureBoot: config.SecureBoot, Variables: m.file("vars"),
-		CPU: config.CPU, MemoryMiB: cmp.Or(config.MemoryMiB, 1024), Tap: m.link.port, MAC: m.link.mac.String(), Disks: disks, OnlyIPv6: config.OnlyIPv6, HTTPOverIPv6: config.HTTPOverIPv6,
+		KVM: config.KVM, Cores: 2, CPU: config.CPU, MemoryMiB: cmp.Or(config.MemoryMiB, 1024), Tap: m.link.port, MAC: m.link.mac.String(), Disks: disks, OnlyIPv6: config.OnlyIPv6, HTTPOverIPv6: config.HTTPOverIPv6,
 	}
 	if config.Firmware == ARM64 {
 		machine.Arch = qemu.ARM64
-	} else if machine.CPU == "" {
+	} else if machine.CPU == "" && !config.KVM {
 		machine.CPU = qemu.LevelV3
 	}
 	args, err := machine.Command()
