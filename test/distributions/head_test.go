@@ -38,6 +38,7 @@ func (c cluster) head(t *testing.T) {
 
 	onServer := func(script string) string { return c.runOnHead(t, server.ssh(c.system.script(script))) }
 	onServer(h.before + "\n" + h.installation(t))
+	onServer("systemctl --failed; systemctl is-system-running --wait") // the only disk of this test with a BIOS
 	n := node{"node002", "10.30.0.2", "52:54:00:00:00:02"}
 	onServer(fmt.Sprintf(`luna cluster init --frontend-address %s
 		luna network add cluster network=10.30.0.0/16 dhcp_range=10.30.128.1-10.30.140.255

@@ -69,7 +69,13 @@ func (s System) installBIOS(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	t, err := tree.Open(s.Root)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	// The EFI system partition stays unformatted, but the gpt-auto generator of systemd would mount it at /efi, and fail.
+	return t.Link("etc/systemd/system/efi.automount", "/dev/null")
 }
 
 // grub returns the name of GRUB in the names of programs and directories: grub on Debian, grub2 on RHEL and SUSE.

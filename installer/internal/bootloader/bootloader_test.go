@@ -106,3 +106,15 @@ func TestLacks(t *testing.T) {
 		t.Errorf("the initrd lacks %v, want %v", got, want)
 	}
 }
+
+func TestNoAutomountOfTheEmptyESP(t *testing.T) {
+	s := system(t, nil)
+	for range 2 {
+		if err := s.installBIOS(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if target, err := os.Readlink(s.Root + "/etc/systemd/system/efi.automount"); target != "/dev/null" {
+		t.Errorf("efi.automount is not masked: %q, %v", target, err)
+	}
+}
