@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/imagecheck"
+	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/settings/faults"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // check finds the problems of the tree before the long work starts.
@@ -25,9 +28,39 @@ func (p *packer) check() error {
 	if old := cmp.Or(p.oldBoot, p.oldTree); old != nil && old.Arch != "" && old.Arch != p.arch {
 		return fmt.Errorf("version %s is for %s, but the image is for %s: build all of it", old.ID, old.Arch, cmp.Or(p.arch, "an unknown architecture"))
 	}
+	p.warnOfNewerKernel()
 	warnings, err := imagecheck.Check(image)
 	p.warnings = append(p.warnings, warnings...)
 	return err
+}
+
+// warnOfNewerKernel warns if the tree has an update of the selected kernel. A kernel of another flavour is no update.
+func (p *packer) warnOfNewerKernel() {
+	kernels, _ := initrd.Kernels(p.osimage.Path) // newPacker has reported an error
+	newest := slices.IndexFunc(kernels, func(k initrd.Kernel) bool { return sameFlavour(k.Version, p.kernel.Version) })
+	if newest < 0 || kernels[newest].Version == p.kernel.Version {
+		return
+	}
+	warning := fmt.Sprintf("the image has the newer kernel %[1]s, but nodes will boot %[2]s: remove the newer one, or run 'luna osimage set %[3]s kernver=%[1]s' and build again",
+		kernels[newest].Version, p.kernel.Version, p.osimage.Name)
+	if isDefault := newest == 0; isDefault {
+		warning += ". With an empty kernver=, each build takes the newest kernel"
+	}
+	p.warn(warning)
+}
+
+var (
+	// notFlavour matches the words that come and go with updates: 6.12.9+deb13-amd64 follows 6.1.0-9-amd64.
+	notFlavour  = lazyregexp.New(`\b(deb|bpo|rc)[0-9u]*\b`)
+	flavourWord = lazyregexp.New(`[0-9]+k\b|[a-zA-Z]+`)
+)
+
+// sameFlavour compares the words of two kernel versions, such as cloud, rt, debug, generic or 64k.
+func sameFlavour(a, b string) bool {
+	words := func(version string) []string {
+		return flavourWord.FindAllString(notFlavour.ReplaceAllString(version, ""), -1)
+	}
+	return slices.Equal(words(a), words(b))
 }
 
 // omissions returns the warnings about the parts of a tree that a version or a copy lacks.

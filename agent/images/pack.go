@@ -122,7 +122,7 @@ func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progre
 // run packs the tree, and calls publish with the decision about the new version. The caller must hold the lock packing.
 func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Origin, publish func(lineage.Decision) error) error {
 	o, message := p.osimage, p.kernel.Version
-	if newest, err := checks.Kernel(o.Name, o.Path, ""); err == nil && newest.Version != p.kernel.Version {
+	if newest, err := checks.Kernel(o.Name, o.Path, ""); err == nil && !sameFlavour(newest.Version, p.kernel.Version) {
 		message += fmt.Sprintf(", as set; the image directory also has %[2]s: luna osimage set %[1]s kernver=%[2]s", o.Name, newest.Version)
 	}
 	p.progress(api.JobEvent{Phase: "kernel", Message: message})
