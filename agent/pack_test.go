@@ -1,7 +1,9 @@
 package agent_test
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -136,6 +138,39 @@ func TestPackKeepsKernelAndModulesTogether(t *testing.T) {
 	s.install("6.1", "a build with the same name")
 	h1.refused(packCompute+" --boot --force", "modules of kernel 6.1")
 	h1.refused(packCompute+" --image --force", "build the boot files too")
+}
+
+func TestPackWarnsOfNewerKernel(t *testing.T) {
+	t.Parallel()
+	s := newPackSite(t)
+	h1 := s.on(0)
+	s.install("6.2", "first build")
+	h1.luna(packCompute, "warning: the image has the newer kernel 6.2, but nodes will boot 6.1")
+	h1.luna("osimage set compute kernver=6.2")
+	h1.lunaWithout(packCompute, "newer kernel")
+}
+
+func TestEmptyKernverFollowsTheNewestKernel(t *testing.T) {
+	t.Parallel()
+	s := newPackSite(t)
+	h1 := s.on(0)
+	h1.luna("osimage set compute kernver=")
+	archive := filepath.Join(s.dir, "compute.tar")
+	noError(t, exec.CommandContext(t.Context(), "tar", "-C", s.tree, "-cf", archive, ".").Run())
+	for i, command := range []string{packCompute, packCompute, "osimage unpack compute", "osimage import compute " + archive + " --no-pack --force"} {
+		h1.luna(command)
+		kernel := fmt.Sprint("6.", i+2)
+		s.install(kernel, "first build")
+		h1.luna("osimage kernels compute", kernel+" <=")
+		h1.lunaWithout(packCompute, "newer kernel")
+		if got := h1.bootVersion().KernVer; got != kernel {
+			t.Errorf("after luna %s, a build takes the kernel %s, want %s", command, got, kernel)
+		}
+	}
+	h1.luna("osimage clone compute copy -p " + s.tree + "-copy")
+	if o, _ := h1.head.View().OSImage("copy"); o.KernVer != "" {
+		t.Errorf("the copy has the kernver %s", o.KernVer)
+	}
 }
 
 func TestPackAfterWrongClock(t *testing.T) {

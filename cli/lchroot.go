@@ -42,8 +42,9 @@ command.
 
 The command has the /dev and /etc/resolv.conf of the machine, and a separate /proc.
 The kernel version in uname -r and in the variable FAKE_KERN is the kernver of the
-osimage. When the command ends, lchroot stops its remaining processes and removes its
-mounts. Only one lchroot at a time can use an image directory.
+osimage, or its newest kernel if kernver is empty. When the command ends, lchroot stops
+its remaining processes and removes its mounts. Only one lchroot at a time can use an
+image directory.
 
 The exit status is the status of the command, or:
     1  no answer from a head
@@ -88,6 +89,15 @@ func doubtOfTree(img api.OSImage) string {
 	return ""
 }
 
+// kernelOfBuild returns the kernel that a build would take from the local tree. "ANY" is Luna 1.2's word for the newest one.
+func kernelOfBuild(img api.OSImage) string {
+	kernels, err := image.Kernels(img.Path)
+	if followsNewest := img.KernVer == "" || img.KernVer == "ANY"; followsNewest && err == nil {
+		return kernels[0].Version
+	}
+	return img.KernVer
+}
+
 // enter runs a command in an osimage's tree.
 func enter(ctx context.Context, s *session, name string, command []string) error {
 	img, err := s.OSImage(ctx, name)
@@ -117,7 +127,7 @@ func enter(ctx context.Context, s *session, name string, command []string) error
 	}
 	// Ctrl-C is handled by the command in the tree, which may continue.
 	code, err := image.Chroot(context.WithoutCancel(ctx), image.ChrootSpec{
-		Tree: img.Path, Name: img.Name, KernelVersion: img.KernVer, Command: command,
+		Tree: img.Path, Name: img.Name, KernelVersion: kernelOfBuild(img), Command: command,
 		Stdin: s.cmd.InOrStdin(), Stdout: s.stdout(), Stderr: s.cmd.ErrOrStderr(),
 		User: os.Getenv("SUDO_USER"),
 		Warn: func(m string) { s.warn("%s", m) },

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/clustervision/luna/internal/image/imagetest"
 )
 
 // startChrootHead starts a head with an osimage whose tree contains a shell and uname.
@@ -89,6 +91,19 @@ func TestChroot(t *testing.T) {
 	}
 	if code, stdout, stderr := invoke(t, "luna", "lchroot", "compute", "sh", "-c", "exit 3"); code != 3 {
 		t.Errorf("luna lchroot: exit code %d\n%s%s", code, stdout, stderr)
+	}
+}
+
+func TestChrootReportsTheNewestKernel(t *testing.T) {
+	tree := startChrootHead(t)
+	imagetest.Write(t, tree, map[string]string{"lib/modules/7.9/vmlinuz": "kernel", "lib/modules/7.10/vmlinuz": "kernel"})
+	for kernver, want := range map[string]string{"": "7.10", "ANY": "7.10", "7.9": "7.9"} {
+		if code, _, stderr := invoke(t, "luna", "osimage", "set", "compute", "kernver="+kernver); code != exitOK {
+			t.Fatal(stderr)
+		}
+		if _, stdout, stderr := invoke(t, "luna", "osimage", "shell", "compute", "uname", "-r"); stdout != want+"\n" {
+			t.Errorf("with kernver=%s, uname -r prints %q, want %s\n%s", kernver, stdout, want, stderr)
+		}
 	}
 }
 

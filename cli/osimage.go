@@ -131,6 +131,9 @@ func printKernels(ctx context.Context, s *session, o api.OSImage) error {
 	} else if err != nil {
 		return err
 	}
+	if o.KernVer == "" && len(kernels) > 0 {
+		o.KernVer = kernels[0] // the newest
+	}
 	kernels = append(slices.Clone(kernels), o.KernVer)
 	slices.Sort(kernels)
 	var b strings.Builder

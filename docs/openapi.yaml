@@ -4214,7 +4214,7 @@ components:
           description: kernel options
           type: string
         kernver:
-          description: version of the kernel; a new osimage gets the newest kernel of the image directory
+          description: version of the kernel; a new osimage gets the newest kernel of the image directory. If you empty it, each build takes the newest kernel
           type: string
         name:
           type: string
@@ -4310,7 +4310,7 @@ components:
           description: kernel options
           type: string
         kernver:
-          description: version of the kernel; a new osimage gets the newest kernel of the image directory
+          description: version of the kernel; a new osimage gets the newest kernel of the image directory. If you empty it, each build takes the newest kernel
           type: string
         path:
           description: image directory (chroot), on the heads that have one

@@ -123,7 +123,7 @@ type OSImage struct {
 // OSImageSettings are the settings of an osimage.
 type OSImageSettings struct {
 	Path            string  `json:"path" text:"path" doc:"image directory (chroot), on the heads that have one"`
-	KernVer         string  `json:"kernver" doc:"version of the kernel; a new osimage gets the newest kernel of the image directory"`
+	KernVer         string  `json:"kernver" doc:"version of the kernel; a new osimage gets the newest kernel of the image directory. If you empty it, each build takes the newest kernel"`
 	KernOpts        string  `json:"kernopts" words:" " doc:"kernel options"`
 	KernModules     string  `json:"kernmodules" words:"," doc:"kernel modules of the initrd, comma separated; -NAME excludes a module"`
 	DracutModules   string  `json:"dracutmodules" words:"," doc:"dracut modules of the initrd, comma separated; -NAME excludes a module"`

@@ -173,9 +173,9 @@ func (j *treeJob) meter(phase string) func(done, total int64) {
 }
 
 // kernel returns the kernel version for the draft: the version of the osimage if the draft has it, else the given version or
-// the newest one. The result is "" if the setting stays.
+// the newest one. The result is "" if the setting stays, as an empty one does.
 func (j *treeJob) kernel(otherwise string) string {
-	if j.before != nil && j.before.KernVer != "" {
+	if j.before != nil {
 		if _, err := checks.Kernel(j.name, j.Draft, j.before.KernVer); err == nil {
 			return ""
 		}

@@ -151,7 +151,7 @@ options:
     description: "Image directory (chroot), on the heads that have one."
     type: str
   kernver:
-    description: "Version of the kernel; a new osimage gets the newest kernel of the image directory."
+    description: "Version of the kernel; a new osimage gets the newest kernel of the image directory. If you empty it, each build takes the newest kernel."
     type: str
   kernopts:
     description: "Kernel options."
