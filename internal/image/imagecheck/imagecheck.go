@@ -38,13 +38,13 @@ func Check(image Image) (warnings []string, err error) {
 	if _, err := Architecture(image); err != nil {
 		return nil, err
 	}
-	checks := []func() string{c.initProgram, c.networkDrivers, c.vendorModules, c.firmware, c.microcode, c.maskedNetwork, c.container, c.login, c.manyIDs, c.selinuxFiles, c.selinuxKernel, c.selinuxOverlay}
+	checks := []func() string{c.initProgram, c.networkDrivers, c.firmware, c.microcode, c.maskedNetwork, c.container, c.login, c.manyIDs, c.selinuxFiles, c.selinuxKernel, c.selinuxOverlay}
 	for _, check := range append(checks, c.permissionChecks()...) {
 		if warning := check(); warning != "" {
 			warnings = append(warnings, warning)
 		}
 	}
-	return append(warnings, c.leftovers()...), nil
+	return slices.Concat(warnings, c.missingDrivers(), c.leftovers()), nil
 }
 
 // NetworkManagers returns the names of the programs that configure the network of a node with the tree.

@@ -1,6 +1,9 @@
 package imagecheck
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestVendorModules(t *testing.T) {
 	const (
@@ -30,5 +33,56 @@ func TestVendorModules(t *testing.T) {
 		"several other kernels": {kmod.with(files{"usr/lib/modules/W/extra/lustre.ko": "m", "usr/lib/modules/W/extra/nvidia.ko": "m"}), "lustre, nvidia exist for the kernel OLD or W,"},
 	} {
 		t.Run(name, func(t *testing.T) { expect(t, test.tree.image(t), test.want) })
+	}
+}
+
+// The layouts are those of DKMS 2.8 to 3.2.
+func TestDKMS(t *testing.T) {
+	const (
+		driver  = "var/lib/dkms/lustre-client/"
+		missing = "DKMS has installed no module of lustre-client for the kernel V, so nodes will run without it: " +
+			"install the headers of this kernel in the image, and run 'luna osimage shell compute dkms autoinstall -k V'"
+	)
+	built := func(kernel string) files { return files{driver + "2.15/" + kernel + "/x86_64/module/lnet.ko.xz": "m"} }
+	installed := func(kernel string) files {
+		return built(kernel).with(files{
+			driver + "kernel-" + kernel + "-x86_64":           "-> 2.15/" + kernel + "/x86_64",
+			"usr/lib/modules/" + kernel + "/extra/lnet.ko.xz": "m",
+		})
+	}
+	added := rhel9.with(files{
+		"var/lib/dkms/mok.pub": "certificate", "var/lib/dkms/dkms_dbversion": "2.0.0",
+		driver + "2.15/source": "-> /usr/src/lustre-client-2.15", "usr/src/lustre-client-2.15/dkms.conf": "AUTOINSTALL=yes\n",
+	})
+	old := added.with(installed("OLD"))
+	for name, test := range map[string]struct {
+		tree files
+		want string
+	}{
+		"installed":             {old.with(installed("V")), ""},
+		"old kernel is present": {old, missing},
+		"old kernel is purged":  {added, missing},
+		"only built":            {added.with(built("V")), missing},
+		"other flavour":         {added.with(installed("V-64k")), missing},
+		"broken link":           {added.with(files{driver + "kernel-V-x86_64": "-> 2.15/V/x86_64"}), missing},
+		"weak update":           {old.with(files{"usr/lib/modules/V/weak-updates/lnet.ko.xz": "-> /lib/modules/OLD/extra/lnet.ko.xz"}), ""},
+		"broken weak update":    {added.with(files{"usr/lib/modules/V/weak-updates/lnet.ko.xz": "-> /lib/modules/OLD/extra/lnet.ko.xz"}), missing},
+		"module from a package": {added.with(files{"usr/lib/modules/V/extra/lustre_client.ko": "m"}), ""},
+		"in the kernel's place": {added.with(installed("V")).with(files{"usr/lib/modules/V/extra": absent, "usr/lib/modules/V/kernel/lnet.ko": "m"}), ""},
+		"two versions":          {old.with(files{driver + "2.16/source": "-> /usr/src/lustre-client-2.15"}), missing},
+		"one version installed": {added.with(installed("V")).with(files{driver + "2.16/source": "-> /usr/src/lustre-client-2.15"}), ""},
+		"removed driver":        {added.with(built("OLD")).with(files{"usr/src": absent}), ""},
+		"source is deleted":     {old.with(files{"usr/src": absent}), "the vendor modules lnet exist for the kernel OLD"},
+		"state is deleted":      {old.with(files{"var/lib/dkms": absent}), "the vendor modules lnet exist for the kernel OLD"},
+		"two drivers":           {old.with(files{"var/lib/dkms/zfs/2.3/source/dkms.conf": "c"}), "no module of lustre-client, zfs for"},
+		"dkms_tree":             {rhel9.with(files{"etc/dkms/framework.conf": "dkms_tree=\"/opt/dkms\"\n", "opt/dkms/zfs/2.3/source/dkms.conf": "c"}), "no module of zfs for"},
+	} {
+		t.Run(name, func(t *testing.T) { expect(t, test.tree.image(t), test.want) })
+	}
+
+	warnings, err := Check(old.with(files{"usr/lib/modules/OLD/extra/nvidia.ko": "m"}).image(t))
+	must(t, err)
+	if len(warnings) != 2 || !strings.HasPrefix(warnings[0], missing) || !strings.HasPrefix(warnings[1], "the vendor modules nvidia exist") {
+		t.Errorf("with a kmod package beside DKMS: %q", warnings)
 	}
 }
