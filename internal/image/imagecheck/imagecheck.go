@@ -38,7 +38,7 @@ func Check(image Image) (warnings []string, err error) {
 	if _, err := Architecture(image); err != nil {
 		return nil, err
 	}
-	checks := []func() string{c.initProgram, c.networkDrivers, c.firmware, c.microcode, c.maskedNetwork, c.container, c.login, c.manyIDs, c.selinuxFiles, c.selinuxKernel, c.selinuxOverlay}
+	checks := []func() string{c.initProgram, c.networkDrivers, c.signingKeys, c.firmware, c.microcode, c.maskedNetwork, c.container, c.login, c.manyIDs, c.selinuxFiles, c.selinuxKernel, c.selinuxOverlay}
 	for _, check := range append(checks, c.permissionChecks()...) {
 		if warning := check(); warning != "" {
 			warnings = append(warnings, warning)

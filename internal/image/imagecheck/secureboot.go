@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -102,6 +103,27 @@ func FindSigned(dir, kernel string) Signed {
 		s.LinuxEFI = modules["linuxefi"]
 	}
 	return s
+}
+
+// moduleKeys has the usual places of private keys that sign modules: those of DKMS 3 and 2.8, of Ubuntu, and of akmods.
+var moduleKeys = []string{"/var/lib/dkms/mok.key", "/root/mok.priv", "/var/lib/shim-signed/mok/MOK.priv", "/etc/pki/akmods/private/*.priv"}
+
+// signingKeys finds the private keys that a version would carry to the nodes. The remedy leaves an empty file, because DKMS
+// replaces a missing key and its certificate.
+func (c checker) signingKeys() string {
+	configured := strings.NewReplacer("$kernelver", c.KernelVersion, "${kernelver}", c.KernelVersion).Replace(c.tree.dkmsSetting("mok_signing_key"))
+	var keys []string
+	for _, name := range append(c.files(moduleKeys...), configured) {
+		file, _ := c.tree.find(name)
+		if hasContent := len(readStart(file, 1)) > 0; hasContent && !slices.Contains(keys, file) {
+			keys = append(keys, file)
+		}
+	}
+	if keys == nil {
+		return ""
+	}
+	return "the image has a private key for signing modules, so root on any node can sign modules for all machines that trust the key: " +
+		"keep a copy outside the image, and run 'truncate -s 0 " + strings.Join(keys, " ") + "'. docs/secure-boot.md shows how to sign with the copy"
 }
 
 // glob returns the paths below dir for a pattern in which * stands for a whole name. The paths may not exist.

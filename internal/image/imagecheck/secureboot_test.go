@@ -123,3 +123,29 @@ func TestFindSigned(t *testing.T) {
 		}
 	}
 }
+
+func TestSigningKeys(t *testing.T) {
+	const (
+		dkms   = "var/lib/dkms/mok.key"
+		conf   = "etc/dkms/framework.conf"
+		akmods = "etc/pki/akmods/private/"
+	)
+	for name, test := range map[string]struct {
+		tree files
+		want string
+	}{
+		"DKMS":             {files{dkms: "key"}, "run 'truncate -s 0 TREE/var/lib/dkms/mok.key'"},
+		"Ubuntu":           {files{"var/lib/shim-signed/mok/MOK.priv": "key"}, "0 TREE/var/lib/shim-signed/mok/MOK.priv'"},
+		"akmods":           {files{akmods + "h1_1.priv": "key", akmods + "private_key.priv": "-> /" + akmods + "h1_1.priv"}, "0 TREE/" + akmods + "h1_1.priv'"},
+		"configured":       {files{conf: "mok_signing_key=\"/root/site.key\"\n", "root/site.key": "key", dkms: "key"}, "0 TREE/" + dkms + " TREE/root/site.key'"},
+		"default is named": {files{conf: "mok_signing_key=/" + dkms, dkms: "key"}, "0 TREE/" + dkms + "'"},
+		"later file":       {files{conf: "mok_signing_key=/a", conf + ".d/b.conf": "mok_signing_key=/$kernelver.key", conf + ".d/c.conf": "verbose=1", "V.key": "key"}, "0 TREE/V.key'"},
+		"comment":          {files{conf: "# mok_signing_key=/etc/passwd\n"}, ""},
+		"emptied":          {files{dkms: "", "var/lib/dkms/mok.pub": "certificate"}, ""},
+		"token":            {files{conf: "mok_signing_key=\"pkcs11:object=mok\"\n"}, ""},
+		"only on the head": {files{dkms: "-> /proc/self/exe"}, ""},
+		"FIFO":             {files{dkms: fifo}, ""},
+	} {
+		t.Run(name, func(t *testing.T) { expect(t, debian13.with(test.tree).image(t), test.want) })
+	}
+}
