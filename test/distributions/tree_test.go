@@ -37,11 +37,11 @@ func (s system) inServer(commands string) string {
 		mount --rbind /sys "$1/sys"
 		mount --rbind /dev "$1/dev"
 		cp --remove-destination /etc/resolv.conf /etc/hosts "$1/etc/"
-		exec chroot "$1" /usr/bin/env -u TMPDIR LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin bash -ec "$2"`
+		exec chroot "$1" /usr/bin/env -u TMPDIR -u SSL_CERT_FILE LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin bash -ec "$2"`
 	return fmt.Sprintf(`unshare --mount --pid --fork --kill-child sh -ec %s sh "$server" %s`, quote(enter), quote(s.script(commands)))
 }
 
-// buildTree runs commands that create the directory $1. Their output goes to the file log.
+// buildTree returns the tree that commands create in the directory $1.
 func buildTree(t *testing.T, name, commands string) (string, error) {
 	t.Helper()
 	script := "set -e; exec >&2; export APT_SETTINGS=" + quote(aptSettings(t)) + "\n" + commands
