@@ -110,7 +110,7 @@ func TestSystems(t *testing.T) {
 
 // prove builds the image of the system, and tries all cases.
 func (s system) prove(t *testing.T, r *row) {
-	keepTreesIn(t, *trees)
+	s.keepTreesIn(t, *trees)
 	server, err := s.downloadServer(t)
 	if err != nil {
 		r.notRun = true

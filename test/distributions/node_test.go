@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
@@ -131,7 +132,9 @@ func (c cluster) build(t *testing.T) (kernel string) {
 			t.Log(line)
 		}
 	}
-	return strings.TrimSpace(c.run(t, "luna osimage get compute kernver"))
+	var image api.OSImage
+	must(t, c.site.Heads[0].JSON(t.Context(), &image, "osimage", "show", "compute"))
+	return image.KernVer
 }
 
 func (c cluster) testImage(t *testing.T, b boot) {

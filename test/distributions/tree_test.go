@@ -81,15 +81,13 @@ func (s system) followRecipe(t *testing.T, server string) string {
 	return image
 }
 
-// keepTreesIn makes the lab keep its trees in a directory. Without one, each run downloads the present state of a distribution.
-func keepTreesIn(t *testing.T, dir string) {
+// keepTreesIn makes the lab keep its trees in a directory. Without one, each run downloads the present state of the system.
+func (s system) keepTreesIn(t *testing.T, dir string) {
 	t.Helper()
 	if dir == "" {
-		var err error
-		dir, err = os.MkdirTemp("/var/tmp", "luna-distributions-")
-		must(t, err)
+		dir = "/var/cache/luna-lab/distribution-" + s.id // make clean removes it after an interruption
+		must(t, os.RemoveAll(dir))
 		t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
-		must(t, os.Chmod(dir, 0o755)) // for the unprivileged user of apt
 	}
 	t.Setenv("LUNA_LAB_CACHE", dir)
 }
