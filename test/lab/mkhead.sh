@@ -1,5 +1,5 @@
 #!/bin/sh
-# Build a Debian 12 tree for containers in DIR: a new server without Luna.
+# Build a Debian 13 tree for containers in DIR: a new server without Luna.
 #
 #	mkhead.sh DIR        DIR must not exist
 #
@@ -10,7 +10,7 @@
 # The script uses http_proxy or the proxy setting of apt. LUNA_LAB_MIRROR is the URL of a different mirror.
 set -eu
 
-suite=bookworm
+suite=trixie
 tree=${1:?usage: mkhead.sh DIR}
 if [ -e "$tree" ]; then
 	echo "mkhead: $tree exists already" >&2
@@ -19,14 +19,14 @@ fi
 
 # The first line is the server. The second line has the dependencies in packaging/luna.yaml, and packages that real
 # servers have: a name server, a firewall and tools for tests.
-packages=systemd,systemd-sysv,udev,dbus,openssh-server,python3,python3-apt,iproute2,iputils-ping,procps,sudo,usr-is-merged
+packages=systemd,systemd-sysv,udev,dbus,openssh-server,python3,python3-apt,iproute2,iputils-ping,procps,sudo
 packages=$packages,ca-certificates,curl,ipxe,rsync,zstd,xz-utils,lz4,lzop,man-db,bash-completion,bind9,firewalld,rpm,attr,clustershell
 # The suggested packages for luna osimage test.
 packages=$packages,qemu-system-x86,ovmf
 
 set --
 for path in /usr/share/doc /usr/share/man /usr/share/info /usr/share/locale /usr/share/lintian \
-	/usr/share/bug /lib/udev/hwdb.d /usr/lib/x86_64-linux-gnu/gconv
+	/usr/share/bug /usr/lib/udev/hwdb.d /usr/lib/x86_64-linux-gnu/gconv
 do
 	set -- "$@" --dpkgopt="path-exclude=$path/*"
 done
@@ -38,7 +38,6 @@ fi
 
 export LC_ALL=C
 mmdebstrap --variant=apt --include="$packages" \
-	--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr \
 	--aptopt='Apt::Install-Recommends "false"' --dpkgopt=force-unsafe-io "$@" \
 	"$suite" "$tree" ${LUNA_LAB_MIRROR:+"$LUNA_LAB_MIRROR"} >&2
 

@@ -58,11 +58,11 @@ func KexecTree(ctx context.Context, log *slog.Logger) (root string, err error) {
 	return cachedTree(ctx, "kexec12", "LUNA_LAB_PACKAGES=openssh-server,kexec-tools\n"+mkimage+setting, log)
 }
 
-// HeadTree returns the root directory of a Debian 12 server for [Host.Boot], without Luna: systemd, dbus, sshd, python3
+// HeadTree returns the root directory of a Debian 13 server for [Host.Boot], without Luna: systemd, dbus, sshd, python3
 // for Ansible, and the packages that the packages of Luna depend on, because a lab has no access to Debian mirrors. The
 // SSH key of root is [Container.SSHKey]. The script mkhead.sh builds the tree, with the same cache as [DebianTree].
 func HeadTree(ctx context.Context, log *slog.Logger) (root string, err error) {
-	return cachedTree(ctx, "head12", mkhead, log)
+	return cachedTree(ctx, "head13", mkhead, log)
 }
 
 // cachedTree returns the tree that the script creates, from the cache if possible.
