@@ -42,8 +42,8 @@ type cluster struct {
 func TestCluster(t *testing.T) {
 	soak.Only(t, "three images and three emulated machines need minutes")
 	labtest.RequireRoot(t)
-	t.Run("Debian12", func(t *testing.T) { followRecipe(t, "bookworm", "12") })
-	t.Run("Debian13", func(t *testing.T) { followRecipe(t, "trixie", "13") })
+	t.Run("Debian12", func(t *testing.T) { followRecipe(t, debian12, "12") })
+	t.Run("Debian13", func(t *testing.T) { followRecipe(t, debian13, "13") })
 }
 
 func followRecipe(t *testing.T, suite, release string) {

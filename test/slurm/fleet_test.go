@@ -38,7 +38,8 @@ luna group set compute BMC=cluster bmcsetup=base
 luna node delete node001
 `
 
-// runSystem starts the installed system $1 of the node $3, on top of the tree $2. A version with /etc/broken has no sshd.
+// runSystem starts the installed system $1 of the node $3, on top of the tree $2, with the CgroupPlugin $4.
+// A version with /etc/broken has no sshd.
 const runSystem = `mkdir "$1.work" "$1.run"
 mount -t overlay -o "lowerdir=$2,upperdir=$1,workdir=$1.work" node "$1.run"
 cd "$1.run"
@@ -46,19 +47,34 @@ mount -t proc proc proc
 mount -t sysfs -o ro sysfs sys
 hostname "$3"
 exec chroot . sh -ec 'mkdir -p /run/sshd /run/munge
-echo CgroupPlugin=cgroup/v1 >/etc/slurm/cgroup.conf # starts without control groups
+echo "CgroupPlugin=$1" >/etc/slurm/cgroup.conf
 munged --force
 [ -e /etc/broken ] || /usr/sbin/sshd
-slurmd -D -b & wait'`
+slurmd -D -b & wait' sh "$4"`
+
+// noCgroups returns the CgroupPlugin with which slurmd starts without control groups.
+func noCgroups(suite string) string {
+	if suite == debian12 {
+		return "cgroup/v1"
+	}
+	return "disabled"
+}
 
 // fleet is three heads and simulated nodes. The first head is the Slurm controller.
 type fleet struct {
 	*head
 	site     *site.Site
+	suite    string
 	programs string // the tree with the programs of the nodes
 	machines []*machine
 	slots    chan struct{} // limits the concurrent installations
 }
+
+// has2605 reports whether the release of Slurm is 26.05 or later.
+func (f *fleet) has2605() bool { return f.suite == debianTesting }
+
+// keepsReason reports whether a node that returns to service keeps its reason until the next job, as in Slurm 23.11 to 25.11.
+func (f *fleet) keepsReason() bool { return f.suite == debian13 }
 
 // machine boots from the network at each reset by its BMC. It runs the installer, and then munged, sshd and slurmd. It has no kexec.
 type machine struct {
@@ -68,12 +84,13 @@ type machine struct {
 }
 
 // newFleet returns a cluster with the configuration of docs/cluster.md, and idle nodes.
-func newFleet(ctx context.Context, t *testing.T, nodes int) *fleet {
+func newFleet(ctx context.Context, t *testing.T, suite string, nodes int) *fleet {
 	t.Helper()
 	l := labtest.New(t, "fleet")
 	f := &fleet{
-		head:     newHead(ctx, t, l),
-		programs: tree(t, "slurm-programs", []string{"slurmd", "munge", "openssh-server"}),
+		head:     newHead(ctx, t, l, suite),
+		suite:    suite,
+		programs: treeOf(t, suite, "slurm-programs", []string{"slurmd", "munge", "openssh-server"}),
 		slots:    make(chan struct{}, 8),
 	}
 	bin, err := site.Bin()
@@ -135,7 +152,8 @@ func (f *fleet) operate(ctx context.Context, m *machine) error {
 		if err := f.install(ctx, m, root); err != nil {
 			return err
 		}
-		system, err := m.Start("system", "unshare", "--mount", "--uts", "--pid", "--kill-child", "sh", "-ec", runSystem, "sh", root, f.programs, m.Name())
+		system, err := m.Start("system", "unshare", "--mount", "--uts", "--pid", "--kill-child", "sh", "-ec", runSystem, "sh",
+			root, f.programs, m.Name(), noCgroups(f.suite))
 		if err != nil {
 			return err
 		}

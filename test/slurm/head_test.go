@@ -69,9 +69,18 @@ func (h *head) start(ctx context.Context, name string, ready lab.Ready, argv ...
 }
 
 // newHead returns the head h1, which is also the Slurm controller and the file server.
-func newHead(ctx context.Context, t *testing.T, l *lab.Lab) *head {
+func newHead(ctx context.Context, t *testing.T, l *lab.Lab, suite string) *head {
 	t.Helper()
-	return newHeadAt(ctx, t, l, "bookworm", "h1", 254)
+	if suite == debianTesting {
+		t.Setenv("SYSTEMD_NSPAWN_UNIFIED_HIERARCHY", "1") // its systemd runs only with cgroup v2
+	}
+	h := newHeadAt(ctx, t, l, suite, "h1", 254)
+	version := h.run(ctx, "slurmctld -V | cut -d' ' -f2")
+	t.Log("Slurm", version)
+	if version < slurmOf[suite] {
+		t.Fatalf("want Slurm %s or later: make clean removes old trees", slurmOf[suite])
+	}
+	return h
 }
 
 // headPackages returns the packages that docs/cluster.md installs on a head. The tests build their images elsewhere.

@@ -18,12 +18,12 @@ import (
 const linkDelay = 20 * time.Second
 
 // TestLateLink boots a Debian 13 with each of its network managers, and with the files of the example. The node must have /home before
-// slurmd starts. No job runs, because the Slurm of the head is older.
+// slurmd starts.
 func TestLateLink(t *testing.T) {
 	soak.Only(t, "two distributions and an emulated machine need minutes")
 	labtest.RequireRoot(t)
 	packages := []string{"slurmd", "munge", "nfs-common", "linux-image-cloud-amd64", "udev", "openssh-server"}
-	t.Run("networkd", func(t *testing.T) { checkLateLink(t, treeOf(t, "trixie", "slurm-node13", packages)) })
+	t.Run("networkd", func(t *testing.T) { checkLateLink(t, tree(t, "slurm-node13", packages)) })
 	packages = append(packages, "ifupdown", "network-manager", "netplan.io")
 	for manager, masked := range map[string][]string{
 		"ifupdown":       {"NetworkManager", "systemd-networkd"},
@@ -31,7 +31,7 @@ func TestLateLink(t *testing.T) {
 		"netplan":        {"networking", "NetworkManager", "systemd-networkd-wait-online"},
 	} {
 		t.Run(manager, func(t *testing.T) {
-			image := labtest.CopyTree(t, treeOf(t, "trixie", "slurm-managers13", packages))
+			image := labtest.CopyTree(t, tree(t, "slurm-managers13", packages))
 			for _, unit := range masked {
 				if err := os.Symlink(os.DevNull, image+"/etc/systemd/system/"+unit+".service"); err != nil {
 					t.Fatal(err)
@@ -45,7 +45,7 @@ func TestLateLink(t *testing.T) {
 // checkLateLink imports a tree without its /etc/hosts, and boots a node.
 func checkLateLink(t *testing.T, image string) {
 	l, ctx := labtest.New(t, "late"), labtest.Context(t, time.Hour)
-	h := newHead(ctx, t, l)
+	h := newHead(ctx, t, l, debian13)
 	archive := l.Dir() + "/compute.tar"
 	if out, err := h.Host.Command(ctx, "tar", "-C", image, "--exclude=./etc/hosts", "-cf", archive, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -82,7 +82,7 @@ func TestPowerSaving(t *testing.T) {
 	labtest.RequireRoot(t)
 	image := tree(t, "slurm-power", slices.Concat(nodePackages, []string{"linux-image-cloud-amd64"}))
 	l, ctx := labtest.New(t, "save"), labtest.Context(t, time.Hour)
-	h := newHead(ctx, t, l)
+	h := newHead(ctx, t, l, debian13)
 	archive := l.Dir() + "/compute.tar"
 	for _, argv := range [][]string{{"tar", "-C", image, "-cf", archive, "."}, {"ip", "route", "add", "local", "10.31.0.9/32", "dev", "lo"}} {
 		if out, err := h.Host.Command(ctx, argv...).CombinedOutput(); err != nil {

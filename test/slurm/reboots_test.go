@@ -15,11 +15,13 @@ import (
 )
 
 var (
-	size = flag.Int("nodes", 100, "number of nodes that TestReboots restarts, from 5 to 250")
+	size = flag.Int("nodes", 100, "number of nodes that TestReboots/Debian13 restarts, from 5 to 250")
 	keep = flag.Bool("keep", false, "TestReboots only starts the cluster, and keeps it while the controller has the file /root/keep")
 )
 
 const (
+	// fewNodes is the smallest number for the checks.
+	fewNodes = 5
 	// notIdle prints the nodes that take no jobs.
 	notIdle = `sinfo -hN -O 'NodeList:8,StateComplete: ,Reason:300' | sed 's/ *$//; s/ luna: returned to service$/ none/' | grep -v ' idle none$'`
 	// held prints the number of nodes that wait for Luna.
@@ -30,8 +32,13 @@ const (
 // TestReboots follows docs/slurm.md. The first node is the canary, the second is drained, and a further node runs a job.
 func TestReboots(t *testing.T) {
 	soak.Only(t, "100 nodes need minutes")
+	t.Run("Debian13", func(t *testing.T) { followReboots(t, debian13, *size) })
+	t.Run("Testing", func(t *testing.T) { followReboots(t, debianTesting, fewNodes) })
+}
+
+func followReboots(t *testing.T, suite string, nodes int) {
 	ctx := labtest.Context(t, 2*time.Hour)
-	f := newFleet(ctx, t, *size+1)
+	f := newFleet(ctx, t, suite, nodes+1)
 	f.run(ctx, "systemctl start luna-slurm-reboot.socket; test ! -e /run/luna-slurm-reboot; test ! -e /run/systemd/luna-slurm-reboot")
 	f.follow(ctx, labtest.CodeBlocks(t, page, "Set up reboots through Slurm", 2)...)
 	if *keep {
@@ -44,11 +51,28 @@ func TestReboots(t *testing.T) {
 	f.follow(ctx, labtest.CodeBlocks(t, reference, "Replace the script luna-reboot", 1)...)
 	f.run(ctx, "scontrol update NodeName=node002 State=DRAIN Reason='bad DIMM'")
 	f.await(ctx, notIdle, drained)
-	for i, check := range []func(context.Context){f.checkNoHead, f.checkBroken, f.checkGood, f.checkJobReboot, f.checkStop, f.checkUnknown, f.checkIdle} {
+	checks := []func(context.Context){
+		f.checkNoHead, f.checkOldReason, f.checkBroken, f.checkGood, f.checkJobReboot, f.checkStop, f.checkUnknown,
+	}
+	if !f.has2605() { // this release refuses the command that makes the node idle
+		checks = append(checks, f.checkIdle)
+	}
+	for i, check := range checks {
 		begin := time.Now()
 		check(ctx)
 		t.Logf("check %d has taken %v", i+1, time.Since(begin))
 	}
+}
+
+// size returns the number of nodes that the checks restart. One more node runs a job.
+func (f *fleet) size() int { return len(f.machines) - 1 }
+
+// secondsPerCall returns the interval in which Slurm calls the RebootProgram.
+func (f *fleet) secondsPerCall() int {
+	if f.has2605() {
+		return 10
+	}
+	return 1
 }
 
 // setOptions adds options to those of the page.
@@ -109,60 +133,84 @@ func (f *fleet) checkNoHead(ctx context.Context) {
 	f.expect(ctx, 0, drained)
 }
 
+// checkOldReason asks for the reboot of a node that was drained and resumed. Luna has no head, and so only releases the node.
+func (f *fleet) checkOldReason(ctx context.Context) {
+	resumeAndReboot := func(option string) {
+		f.run(ctx, "scontrol update NodeName=node003 State=DRAIN Reason=fan")
+		f.run(ctx, "scontrol update NodeName=node003 State=RESUME "+option)
+		f.await(ctx, "sinfo -h -n node003 -o %T", "idle")
+		f.run(ctx, "scontrol reboot ASAP nextstate=RESUME node003")
+	}
+	resumeAndReboot("")
+	if f.keepsReason() {
+		f.expect(ctx, 0, drained, "node003 idle+drain fan")
+	} else {
+		f.expect(ctx, 0, drained)
+	}
+	resumeAndReboot("Reason='luna: returned to service'")
+	f.expect(ctx, 0, drained)
+}
+
 func (f *fleet) checkBroken(ctx context.Context) {
-	timeout := time.Duration(30+*size*3/2) * time.Second // Slurm makes one call in a second
+	timeout := time.Duration(30+f.size()*f.secondsPerCall()*3/2) * time.Second
 	f.setOptions(ctx, "--timeout "+timeout.String())
 	f.pack(ctx, "touch etc/broken")
-	f.rebootEach(ctx, *size)
-	f.await(ctx, held, fmt.Sprint(*size))
+	f.rebootEach(ctx, f.size())
+	f.await(ctx, held, fmt.Sprint(f.size()))
 	f.job(ctx, "-N1", "test ! -e /etc/broken")
 	f.run(ctx, "systemctl restart slurmctld")
 	f.await(ctx, "sinfo -h -n node001 -O StateComplete", "idle+fail") // its slurmd has registered
 	f.run(ctx, "! srun --immediate=2 -w node001 true")
-	f.await(ctx, held, fmt.Sprint(*size))
+	f.await(ctx, held, fmt.Sprint(f.size()))
 	f.t.Log(f.run(ctx, "grep VmHWM /proc/$(systemctl show -P MainPID luna-slurm-reboot.service)/status"))
 	failed := fmt.Sprintf("node001 idle+drain luna: failed: not back within %v: installed, but the SSH server does not answer", timeout)
 	f.expect(ctx, 1, failed, drained)
 
 	f.run(ctx, "scontrol reboot ASAP nextstate=RESUME node[002-005]")
 	f.expect(ctx, 1, failed, drained)
-	f.job(ctx, fmt.Sprint("-N", *size-1), "test ! -e /etc/broken")
+	f.job(ctx, fmt.Sprint("-N", f.size()-1), "test ! -e /etc/broken")
 }
 
 func (f *fleet) checkGood(ctx context.Context) {
 	f.setOptions(ctx, "")
 	f.pack(ctx, "mv etc/broken etc/good")
-	f.rebootEach(ctx, *size)
-	f.expect(ctx, *size+1, drained)
-	f.job(ctx, fmt.Sprintf("-w node[001,003-%03d]", *size), "test -e /etc/good")
+	f.rebootEach(ctx, f.size())
+	f.expect(ctx, f.size()+1, drained)
+	f.job(ctx, fmt.Sprintf("-w node[001,003-%03d]", f.size()), "test -e /etc/good")
 }
 
 func (f *fleet) checkJobReboot(ctx context.Context) {
 	f.run(ctx, "timeout 300 sbatch --wait --reboot -w node003 --wrap true")
-	f.expect(ctx, *size+2, drained)
+	f.expect(ctx, f.size()+2, drained)
 }
 
-// checkStop stops the service before the slurmd of the canary has registered. The drain must outlast the registration.
-func (f *fleet) checkStop(ctx context.Context) {
+// interrupt ends the service before the slurmd of the canary has registered, while three nodes wait. The drain of the canary must
+// outlast the registration.
+func (f *fleet) interrupt(ctx context.Context, command string, restarts int) {
 	const slurmdStart = "scontrol show node node001 | grep -o 'SlurmdStartTime=[0-9].*'"
 	oldStart := strings.TrimSpace(f.run(ctx, slurmdStart))
-	f.pack(ctx, "touch etc/third")
+	f.pack(ctx, "echo interrupted >>etc/changes")
 	f.must(f.machines[0].Cut(ctx))
 	f.rebootCanary(ctx)
-	f.run(ctx, "scontrol reboot nextstate=RESUME node[002-005]")
-	f.await(ctx, held, "5")
-	f.follow(ctx, labtest.CodeBlocks(f.t, reference, "After a failure", 1)...)
+	f.run(ctx, "scontrol reboot nextstate=RESUME node[002-004]")
+	f.await(ctx, held, "4")
+	f.run(ctx, command)
+	f.await(ctx, held, "0")
 	f.must(f.machines[0].Heal(ctx))
 	f.await(ctx, slurmdStart+" | grep -cvxF "+oldStart, "1")
-	f.expect(ctx, *size+3, "node001 idle+drain luna: restarted, but not verified", drained)
-}
-
-func (f *fleet) checkUnknown(ctx context.Context) {
+	f.expect(ctx, restarts, "node001 idle+drain luna: restarted, but not verified", drained)
 	// Slurm compares whole seconds, and takes a boot in the second of a request for its reboot. The lab's boot time is the start of slurmd.
 	const bootTime = `$(date +%s -d "$(scontrol show node node001 | sed -n 's/.*BootTime=\([^ ]*\).*/\1/p')")`
 	f.await(ctx, "echo $(($(date +%s) > "+bootTime+"))", "1")
+}
+
+func (f *fleet) checkStop(ctx context.Context) {
+	f.interrupt(ctx, labtest.CodeBlocks(f.t, reference, "After a failure", 1)[0], f.size()+3)
+}
+
+func (f *fleet) checkUnknown(ctx context.Context) {
 	f.run(ctx, "luna node delete node005; scontrol reboot ASAP node[001,005]")
-	f.expect(ctx, *size+4, drained)
+	f.expect(ctx, f.size()+4, drained)
 	f.run(ctx, journal+" | grep 'node005: warning: skipped, because Luna has no such node'")
 }
 
@@ -177,5 +225,5 @@ scontrol update NodeName=node001 State=IDLE
 scontrol update NodeName=node001 State=FAIL Reason="$reason"`)
 	f.await(ctx, state+" | cut -d= -f2", "IDLE+FAIL+REBOOT_ISSUED")
 	f.must(f.machines[0].Heal(ctx))
-	f.expect(ctx, *size+5, drained)
+	f.expect(ctx, f.size()+5, drained)
 }

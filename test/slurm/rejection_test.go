@@ -19,25 +19,26 @@ long __sysconf(int name);
 long sysconf(int name) { return name == _SC_PHYS_PAGES ? (256 << 20) / getpagesize() : __sysconf(name); }
 `
 
-// hostlistProgram passes the nodes as Slurm 26.05 does.
-const hostlistProgram = `#!/bin/sh
-exec /usr/lib/luna/slurm-reboot "$(/usr/bin/scontrol show hostlistsorted "$1")"
-`
-
 // TestRejection packs a version with which slurmd runs, and reports too little memory. After the correction, the other nodes
-// restart with an upgraded socket unit and the arguments of Slurm 26.05.
+// restart with an upgraded socket unit. Before Slurm 23.02, only the log has the cause of a rejection.
 func TestRejection(t *testing.T) {
 	soak.Only(t, "the trees with Slurm need minutes")
+	t.Run("Debian12", func(t *testing.T) { checkRejection(t, debian12) })
+	t.Run("Debian13", func(t *testing.T) { checkRejection(t, debian13) })
+	t.Run("Testing", func(t *testing.T) { checkRejection(t, debianTesting) })
+}
+
+func checkRejection(t *testing.T, suite string) {
 	ctx := labtest.Context(t, 30*time.Minute)
-	f := newFleet(ctx, t, 4)
+	f := newFleet(ctx, t, suite, 4)
 	f.run(ctx, "sed -i 's/NodeAddr=/RealMemory=512 NodeAddr=/' site/files/etc/slurm/slurm.conf.tmpl")
 	f.follow(ctx, labtest.CodeBlocks(t, page, "Set up reboots through Slurm", 2)...)
 	f.run(ctx, "test -p /run/luna-slurm-reboot; rm /run/luna-slurm-reboot") // enforcing SELinux forbids the link
 
 	f.pack(ctx, "cp "+f.compile(ctx, littleMemory)+" usr/lib/little.so; echo /usr/lib/little.so >etc/ld.so.preload")
 	f.rebootEach(ctx, 4)
-	const rejected = "node001 down+drain+invalid_reg+reboot_issued luna: failed: Slurm has rejected the node: " +
-		"Low RealMemory (reported:256 < 100.00% of configured:512)"
+	const reason = "luna: failed: Slurm has rejected the node: Low RealMemory (reported:256 < 100.00% of configured:512)"
+	const rejected = "node001 down+drain+invalid_reg+reboot_issued " + reason
 	f.expect(ctx, 1, rejected)
 	f.run(ctx, "scontrol reboot ASAP nextstate=RESUME node[002-004]")
 	f.expect(ctx, 1, rejected)
@@ -45,12 +46,13 @@ func TestRejection(t *testing.T) {
 
 	f.pack(ctx, "mv etc/ld.so.preload etc/good")
 	f.follow(ctx, labtest.CodeBlocks(t, reference, "If Slurm rejects a node", 1)...)
+	if f.keepsReason() {
+		f.expect(ctx, 2, "node001 idle "+reason)
+		f.job(ctx, "-w node001", "true")
+	}
 	f.expect(ctx, 2)
 
 	f.upgradeSocket(ctx)
-	f.must(f.Write(ctx, "/usr/local/sbin/hostlist", hostlistProgram, 0o755))
-	f.run(ctx, "sed -i s,/usr/lib/luna/slurm-reboot,/usr/local/sbin/hostlist, /etc/slurm/slurm.conf; systemctl restart slurmctld")
-	f.await(ctx, notIdle, "")
 	f.run(ctx, "scontrol reboot ASAP nextstate=RESUME node[002-004]")
 	f.expect(ctx, 5)
 	f.job(ctx, "-N4", "test -e /etc/good")

@@ -22,17 +22,35 @@ const (
 	isWorking = "systemctl -q is-active luna-slurm-reboot.service"
 )
 
-// tree returns a Debian 12 with systemd and the packages.
+// The suites of Debian.
+const (
+	debian12      = "bookworm"
+	debian13      = "trixie"
+	debianTesting = "testing"
+)
+
+// slurmOf is the oldest release of Slurm that a suite may have. The names of releases sort like strings.
+var slurmOf = map[string]string{debian12: "22.05", debian13: "24.11", debianTesting: "26.05"}
+
+// tree returns a Debian 13 with systemd and the packages.
 func tree(t *testing.T, name string, packages []string) string {
 	t.Helper()
-	return treeOf(t, "bookworm", name, packages)
+	return treeOf(t, debian13, name, packages)
 }
+
+// forTesting has further options of mmdebstrap. The systemd of testing does not depend on mount. The index of testing soon expires, so
+// a mirror that lags behind needs the setting of this machine's apt.
+const forTesting = `--include=mount --aptopt="$(apt-config dump Acquire::Check-Valid-Until)" `
 
 // treeOf returns a release of Debian with systemd and the packages.
 func treeOf(t *testing.T, suite, name string, packages []string) string {
 	t.Helper()
+	options := ""
+	if suite == debianTesting {
+		options = forTesting
+	}
 	root, err := lab.ScriptTree(t.Context(), name, `export INITRD=No LC_ALL=C
-mmdebstrap --variant=apt --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr --dpkgopt=force-unsafe-io \
+mmdebstrap `+options+`--variant=apt --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr --dpkgopt=force-unsafe-io \
 	--include=systemd-sysv,dbus,iproute2,`+strings.Join(packages, ",")+` `+suite+` "$1" ${LUNA_LAB_MIRROR:+"$LUNA_LAB_MIRROR"} >&2 &&
 : >"$1"/etc/machine-id && rm -f "$1"/etc/hostname "$1"/etc/resolv.conf
 `, labtest.Log(t))
@@ -51,7 +69,7 @@ func TestPage(t *testing.T) {
 	labtest.RequireRoot(t)
 	image := tree(t, "slurm-node", slices.Concat(nodePackages, []string{"linux-image-amd64", "linux-image-cloud-amd64", "libpam-systemd", "ifupdown"}))
 	l, ctx := labtest.New(t, "slurm"), labtest.Context(t, 90*time.Minute)
-	h := newHead(ctx, t, l)
+	h := newHead(ctx, t, l, debian13)
 	registry, err := h.StartRegistry(ctx, "127.0.0.1:5000")
 	h.must(err)
 	source, err := registry.Push(ctx, "hpc/compute:1", image)
