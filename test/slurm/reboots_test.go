@@ -52,7 +52,7 @@ func followReboots(t *testing.T, suite string, nodes int) {
 	f.run(ctx, "scontrol update NodeName=node002 State=DRAIN Reason='bad DIMM'")
 	f.await(ctx, notIdle, drained)
 	checks := []func(context.Context){
-		f.checkNoHead, f.checkOldReason, f.checkBroken, f.checkGood, f.checkJobReboot, f.checkStop, f.checkUnknown,
+		f.checkNoHead, f.checkOldReason, f.checkNoGap, f.checkBroken, f.checkGood, f.checkJobReboot, f.checkStop, f.checkUnknown,
 	}
 	if !f.has2605() { // this release refuses the command that makes the node idle
 		checks = append(checks, f.checkIdle)
@@ -149,6 +149,25 @@ func (f *fleet) checkOldReason(ctx context.Context) {
 	}
 	resumeAndReboot("Reason='luna: returned to service'")
 	f.expect(ctx, 0, drained)
+}
+
+// slowScontrol tries to start a job on node002 after a RESUME, as soon as the node responds.
+const slowScontrol = `#!/bin/sh
+/usr/bin/scontrol "$@" || exit
+[ "$3" = State=RESUME ] || exit 0
+while /usr/bin/scontrol show node node002 | grep -q NOT_RESPONDING; do sleep 0.2; done
+srun --immediate=3 -w node002 echo started >/root/job 2>/dev/null || echo refused >/root/job
+`
+
+// checkNoGap verifies that a drained node gets no job between the two commands that end its reboot.
+func (f *fleet) checkNoGap(ctx context.Context) {
+	f.must(f.Write(ctx, "/usr/local/bin/scontrol", slowScontrol, 0o755))
+	f.run(ctx, "scontrol reboot ASAP nextstate=RESUME node002")
+	f.expect(ctx, 0, drained)
+	if job := f.run(ctx, "rm /usr/local/bin/scontrol; cat job"); job != "refused" {
+		f.t.Fatalf("the job on the drained node has %s", job)
+	}
+	f.await(ctx, "scontrol show reservation", "No reservations in the system")
 }
 
 func (f *fleet) checkBroken(ctx context.Context) {

@@ -110,9 +110,8 @@ func (h *hold) decide(name string, r rollout.Result, now node) change {
 
 // changeFor returns the change that keeps a node out of service for the reasons of the site and of Luna, if there are any.
 //
-// A drain lasts only without REBOOT_ISSUED, and RESUME removes this flag. After RESUME, the node gets no job until slurmctld has
-// asked its slurmd again, which leaves time for the drain. Slurm refuses RESUME for a rejected node, so its drain ends with the next
-// valid registration. The reason of the site has to last longer, and gets FAIL.
+// A drain lasts only without REBOOT_ISSUED, and RESUME removes this flag. Slurm refuses RESUME for a rejected node, so its drain ends
+// with the next valid registration. The reason of the site has to last longer, and gets FAIL.
 func changeFor(n node, site, luna string) change {
 	reason := joinReasons(site, luna)
 	isRejected := n.is("INVALID_REG")
@@ -159,14 +158,17 @@ func (h *hold) release(ctx context.Context, log func(names []string, text string
 // apply makes a change, and returns a text for the log.
 func (h *hold) apply(ctx context.Context, c change, names []string) string {
 	var err error
-	text := "unchanged in Slurm"
-	if c.resume {
-		err = h.control.update(ctx, names, "RESUME", cmp.Or(c.reason, lunaPrefix+resumed))
+	text := "drained: " + c.reason
+	switch {
+	case c == change{}:
+		text = "unchanged in Slurm"
+	case c.flag == "":
 		text = resumed
-	}
-	if c.flag != "" {
-		err = errors.Join(err, h.control.update(ctx, names, c.flag, c.reason))
-		text = "drained: " + c.reason
+		err = h.control.update(ctx, names, "RESUME", lunaPrefix+resumed)
+	case c.resume:
+		err = h.control.endReboot(ctx, names, c.reason)
+	default:
+		err = h.control.update(ctx, names, c.flag, c.reason)
 	}
 	if err != nil {
 		return fmt.Sprintf("warning: perhaps not %s: %v", text, err)

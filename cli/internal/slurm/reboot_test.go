@@ -25,6 +25,7 @@ const shownNode = `NodeName=n1 Arch=x86_64
 type controller struct {
 	state, next, reason string
 	slurmd, logFile     string
+	refusesReservation  bool
 	updates             []string
 }
 
@@ -34,6 +35,11 @@ func (c *controller) control(ctx context.Context, args ...string) (string, error
 		return "", ctx.Err()
 	case args[1] == "config":
 		return "SlurmctldDebug          = info\nSlurmctldLogFile        = " + c.logFile + "\n", nil
+	case args[0] == "create" && c.refusesReservation:
+		return "", errors.New("refused")
+	case args[0] == "create", args[0] == "delete":
+		c.updates = append(c.updates, args[0])
+		return "", nil
 	case args[2] == "node=ghost":
 		return "", errNoNode
 	case args[0] != "update":
@@ -65,23 +71,24 @@ func TestReboot(t *testing.T) {
 	}{
 		"returned":           {result: good, want: "FAIL RESUME"},
 		"nextstate=DOWN":     {before: controller{next: "DOWN"}, later: controller{state: "DOWN+FAIL"}, result: good, want: `FAIL DRAIN="reboot complete"`},
-		"failed":             {result: bad, want: `FAIL RESUME DRAIN="luna: failed: x"`},
+		"failed":             {result: bad, want: `FAIL create RESUME DRAIN="luna: failed: x" delete`},
+		"no reservation":     {before: controller{refusesReservation: true}, result: bad, want: `FAIL FAIL="luna: failed: x"`},
 		"failed with slurmd": {later: controller{state: registered}, result: bad, want: `FAIL DRAIN="luna: failed: x"`},
-		"text of a node":     {result: rollout.Result{State: rollout.Failed, Reason: "\"\nState=IDLE\x00"}, want: "FAIL RESUME DRAIN=\"luna: failed: \" State=IDLE\ufffd\""},
-		"interrupted":        {result: rollout.Result{State: rollout.Restarted}, want: `FAIL RESUME DRAIN="luna: restarted, but not verified"`},
+		"text of a node":     {result: rollout.Result{State: rollout.Failed, Reason: "\"\nState=IDLE\x00"}, want: "FAIL create RESUME DRAIN=\"luna: failed: \" State=IDLE\ufffd\" delete"},
+		"interrupted":        {result: rollout.Result{State: rollout.Restarted}, want: `FAIL create RESUME DRAIN="luna: restarted, but not verified" delete`},
 		"untouched":          {want: "FAIL RESUME"},
-		"in maintenance":     {result: rollout.Result{State: rollout.Skipped, Maintenance: "fan"}, want: `FAIL RESUME DRAIN="luna: in maintenance: fan"`},
+		"in maintenance":     {result: rollout.Result{State: rollout.Skipped, Maintenance: "fan"}, want: `FAIL create RESUME DRAIN="luna: in maintenance: fan" delete`},
 		"without ASAP":       {before: controller{state: "DOWN+REBOOT_ISSUED", reason: "reboot requested"}, want: "FAIL RESUME"},
 		"unknown":            {unknown: true, result: bad, want: "FAIL RESUME"},
 		"no head":            {headError: errors.New("no head"), result: bad, want: "FAIL RESUME"},
-		"drained, untouched": {before: controller{reason: "DIMM [3]"}, want: `FAIL RESUME DRAIN="DIMM [3]"`},
+		"drained, untouched": {before: controller{reason: "DIMM [3]"}, want: `FAIL create RESUME DRAIN="DIMM [3]" delete`},
 		"drained, returned":  {before: controller{reason: "DIMM; luna: failed: x"}, later: controller{state: registered}, result: good, want: `FAIL DRAIN="DIMM"`},
-		"drained, failed":    {before: controller{reason: "DIMM"}, result: bad, want: `FAIL RESUME DRAIN="DIMM; luna: failed: x"`},
-		"still broken":       {before: controller{reason: "luna: failed: x"}, want: `FAIL RESUME DRAIN="luna: failed: x"`},
+		"drained, failed":    {before: controller{reason: "DIMM"}, result: bad, want: `FAIL create RESUME DRAIN="DIMM; luna: failed: x" delete`},
+		"still broken":       {before: controller{reason: "luna: failed: x"}, want: `FAIL create RESUME DRAIN="luna: failed: x" delete`},
 		"old reason":         {before: controller{reason: "luna: returned to service"}, want: "FAIL RESUME"},
 		"repaired":           {before: controller{reason: "luna: failed: x"}, result: good, want: "FAIL RESUME"},
 		"resumed meanwhile":  {later: controller{state: "IDLE"}, forbidden: true, want: "FAIL"},
-		"drained meanwhile":  {later: controller{state: "DOWN+DRAIN+REBOOT_ISSUED", reason: "fan"}, forbidden: true, want: `FAIL RESUME DRAIN="fan"`},
+		"drained meanwhile":  {later: controller{state: "DOWN+DRAIN+REBOOT_ISSUED", reason: "fan"}, forbidden: true, want: `FAIL create RESUME DRAIN="fan" delete`},
 		"has a job":          {later: controller{state: "MIXED+FAIL"}, forbidden: true, want: "FAIL RESUME"},
 		"later reboot":       {later: controller{reason: "luna: restart 000000 is in progress"}, forbidden: true, want: "FAIL"},
 		"no reboot":          {before: controller{state: "ALLOCATED"}, result: bad},

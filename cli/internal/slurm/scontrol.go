@@ -2,6 +2,7 @@ package slurm
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os/exec"
@@ -18,6 +19,8 @@ const (
 	retryInterval = 2 * time.Second
 	maxProcesses  = 8
 	maxNames      = 1000 // in one argument
+	// reservedMinutes outlasts two commands that wait for slurmctld.
+	reservedMinutes = "15"
 )
 
 var errNoNode = errors.New("no such node")
@@ -64,6 +67,25 @@ func (c Control) show(ctx context.Context, names ...string) (map[string]node, er
 	}
 	out, err := c(ctx, args...)
 	return parseNodes(out), err
+}
+
+// endReboot drains nodes, and ends their pending reboot. Only RESUME does this, so a reservation keeps jobs away until the drain.
+// Nodes that Slurm does not reserve keep their reboot, and get the flag FAIL, which outlasts it.
+func (c Control) endReboot(ctx context.Context, names []string, reason string) (failures error) {
+	for part := range slices.Chunk(names, maxNames) {
+		name := "ReservationName=luna-" + rand.Text()[:6]
+		nodes := "Nodes=" + strings.Join(part, ",")
+		_, err := c(ctx, "create", name, nodes, "Users=root", "Flags=MAINT,IGNORE_JOBS", "StartTime=now", "Duration="+reservedMinutes)
+		if err != nil {
+			failures = errors.Join(failures, err, c.update(ctx, part, "FAIL", reason))
+			continue
+		}
+		notResumed := c.update(ctx, part, "RESUME", reason)
+		notDrained := c.update(ctx, part, "DRAIN", reason)
+		_, err = c(ctx, "delete", name)
+		failures = errors.Join(failures, notResumed, notDrained, err)
+	}
+	return failures
 }
 
 // update gives nodes a state and a reason.
