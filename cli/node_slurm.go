@@ -98,5 +98,6 @@ func (o *redeploying) serveSlurm(ctx context.Context, a *app, s *session, pipe s
 		say(strings.TrimSpace(view.RedeployText(report)))
 		return report, err
 	}
+	r.Recover(ctx)
 	return slurm.Serve(ctx, pipe, say, r.Reboot)
 }

@@ -25,7 +25,7 @@ const (
 	// notIdle prints the nodes that take no jobs.
 	notIdle = `sinfo -hN -O 'NodeList:8,StateComplete: ,Reason:300' | sed 's/ *$//; s/ luna: returned to service$/ none/' | grep -v ' idle none$'`
 	// held prints the number of nodes that wait for Luna.
-	held    = "sinfo -hN -o %E | grep -c 'luna: restart .* is in progress'"
+	held    = "sinfo -hN -o %E | grep -c 'luna: restart .* is \\(pending\\|in progress\\)'"
 	drained = "node002 idle+drain bad DIMM"
 )
 
@@ -52,7 +52,7 @@ func followReboots(t *testing.T, suite string, nodes int) {
 	f.run(ctx, "scontrol update NodeName=node002 State=DRAIN Reason='bad DIMM'")
 	f.await(ctx, notIdle, drained)
 	checks := []func(context.Context){
-		f.checkNoHead, f.checkOldReason, f.checkNoGap, f.checkBroken, f.checkGood, f.checkJobReboot, f.checkStop, f.checkUnknown,
+		f.checkNoHead, f.checkOldReason, f.checkNoGap, f.checkBroken, f.checkGood, f.checkJobReboot, f.checkStop, f.checkUnknown, f.checkCrash,
 	}
 	if !f.has2605() { // this release refuses the command that makes the node idle
 		checks = append(checks, f.checkIdle)
@@ -227,6 +227,11 @@ func (f *fleet) checkStop(ctx context.Context) {
 	f.interrupt(ctx, labtest.CodeBlocks(f.t, reference, "After a failure", 1)[0], f.size()+3)
 }
 
+// checkCrash verifies that a crash of the service ends like a stop.
+func (f *fleet) checkCrash(ctx context.Context) {
+	f.interrupt(ctx, "systemctl kill --signal=KILL luna-slurm-reboot.service", f.size()+5)
+}
+
 func (f *fleet) checkUnknown(ctx context.Context) {
 	f.run(ctx, "luna node delete node005; scontrol reboot ASAP node[001,005]")
 	f.expect(ctx, f.size()+4, drained)
@@ -244,5 +249,5 @@ scontrol update NodeName=node001 State=IDLE
 scontrol update NodeName=node001 State=FAIL Reason="$reason"`)
 	f.await(ctx, state+" | cut -d= -f2", "IDLE+FAIL+REBOOT_ISSUED")
 	f.must(f.machines[0].Heal(ctx))
-	f.expect(ctx, f.size()+5, drained)
+	f.expect(ctx, f.size()+6, drained)
 }

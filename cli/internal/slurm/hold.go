@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -23,9 +24,22 @@ type hold struct {
 	ended   sync.Map        // names of the released nodes
 }
 
+// The mark of a node ends with its phase.
+const (
+	pending    = " is pending" // Luna has not touched the node, and knows no failure of it
+	inProgress = " is in progress"
+)
+
+// ownMarks returns the beginning of the marks since the last boot of this machine. Other marks belong to another controller, or may
+// be out of date, because slurmctld saves its state with a delay.
+func ownMarks() string {
+	bootID, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return fmt.Sprintf("restart %.8s-", bootID)
+}
+
 // newHold selects the named nodes that wait for a reboot.
 func newHold(control Control, names []string, nodes map[string]node) *hold {
-	h := &hold{control: control, mark: "restart " + rand.Text()[:6] + " is in progress", before: map[string]node{}}
+	h := &hold{control: control, mark: ownMarks() + rand.Text()[:6], before: map[string]node{}}
 	for _, name := range names {
 		if n := nodes[name]; n.bootsOnRequest() || n.bootsForJob() {
 			h.names = append(h.names, name)
@@ -42,28 +56,37 @@ func (h *hold) has(n node) bool { return n.is("FAIL") && strings.Contains(n.reas
 
 // begin sets the flags.
 func (h *hold) begin(ctx context.Context) (err error) {
-	bySite := map[string][]string{}
+	byReason := map[string][]string{}
 	for _, name := range h.names {
-		if !h.isForJob(name) {
-			site, _ := h.before[name].reasons()
-			bySite[site] = append(bySite[site], name)
+		if h.isForJob(name) {
+			continue
 		}
+		site, failure := h.before[name].reasons()
+		phase := pending
+		if failure != "" {
+			phase = inProgress
+		}
+		reason := joinReasons(site, h.mark+phase)
+		byReason[reason] = append(byReason[reason], name)
 	}
-	for site, names := range bySite {
-		err = errors.Join(err, h.control.update(ctx, names, "FAIL", joinReasons(site, h.mark)))
+	for reason, names := range byReason {
+		err = errors.Join(err, h.control.update(ctx, names, "FAIL", reason))
 	}
 	return err
 }
 
-// guard forbids the restart of a node that may run jobs. It returns the present state of the node.
+// guard forbids the restart of a node that may run jobs, and records other restarts in the mark. It returns the state of the node.
 func (h *hold) guard(ctx context.Context, name string) (node, error) {
 	nodes, err := h.control.show(ctx, name)
 	n := nodes[name]
 	switch {
 	case err != nil:
 		return n, err
-	case h.isForJob(name) && n.is("POWERING_UP"), h.has(n) && n.is("DOWN", "IDLE") && !n.is("COMPLETING"):
+	case h.isForJob(name) && n.is("POWERING_UP"):
 		return n, nil
+	case h.has(n) && n.is("DOWN", "IDLE") && !n.is("COMPLETING"):
+		site, _ := n.reasons()
+		return n, h.control.update(ctx, []string{name}, "FAIL", joinReasons(site, h.mark+inProgress))
 	}
 	return n, fmt.Errorf("the state in Slurm has changed to %s", strings.Join(n.states, "+"))
 }

@@ -63,6 +63,29 @@ func (r *Rebooter) Reboot(ctx context.Context, names []string) {
 	h.release(lasting, r.log, h.names, report.Nodes...)
 }
 
+// Recover releases the nodes that an earlier process has left behind, as if that process had been stopped. It must precede Reboot.
+func (r *Rebooter) Recover(ctx context.Context) {
+	nodes, err := r.Control.show(ctx)
+	if err != nil {
+		r.Log("warning: cannot read the state in Slurm: " + err.Error())
+		return
+	}
+	h := &hold{control: r.Control, mark: ownMarks()}
+	var results []rollout.Result
+	for name, n := range nodes {
+		hasNewRequest := n.is("REBOOT_REQUESTED") || strings.Contains(n.reason, issued)
+		if !h.has(n) || hasNewRequest {
+			continue
+		}
+		h.names = append(h.names, name)
+		if _, mark := n.reasons(); !strings.Contains(mark, pending) {
+			results = append(results, rollout.Result{Node: name, State: rollout.Restarted})
+		}
+	}
+	slices.Sort(h.names)
+	h.release(context.WithoutCancel(ctx), r.log, h.names, results...)
+}
+
 // redeployKnown redeploys the nodes that Luna knows, and releases the others at once.
 func (r *Rebooter) redeployKnown(ctx context.Context, h *hold, o rollout.Options) (rollout.Report, error) {
 	known, err := r.Known(ctx)

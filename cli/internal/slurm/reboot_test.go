@@ -26,6 +26,7 @@ type controller struct {
 	state, next, reason string
 	slurmd, logFile     string
 	refusesReservation  bool
+	isHeld              bool
 	updates             []string
 }
 
@@ -46,7 +47,11 @@ func (c *controller) control(ctx context.Context, args ...string) (string, error
 		return fmt.Sprintf(shownNode, c.state, c.slurmd, c.next, c.reason), nil
 	case args[2] == "State=RESUME":
 		args = args[:3]
-	case args[2] == "State=FAIL" && strings.Contains(args[3], "is in progress"):
+	case args[2] == "State=FAIL" && c.isHeld && strings.Contains(args[3], inProgress):
+		c.reason = strings.Trim(strings.TrimPrefix(args[3], "Reason="), `"`)
+		return "", nil
+	case args[2] == "State=FAIL" && strings.Contains(args[3], ownMarks()):
+		c.isHeld = true
 		c.state = "DOWN+FAIL+REBOOT_ISSUED"
 		c.reason = strings.Trim(strings.TrimPrefix(args[3], "Reason="), `"`)
 		args = args[:3]
@@ -129,6 +134,55 @@ func TestReboot(t *testing.T) {
 			}
 			r.Reboot(ctx, []string{"n1", "*"})
 			if got := strings.Join(c.updates, " "); got != test.want {
+				t.Errorf("got %s, want %s", got, test.want)
+			}
+		})
+	}
+}
+
+// TestCrash recovers from the state that a hold has in Slurm before or after the restart of its node.
+func TestCrash(t *testing.T) {
+	const unverified = `create RESUME DRAIN="luna: restarted, but not verified" delete`
+	for name, test := range map[string]struct {
+		reason       string
+		hasRestarted bool
+		later        func(*controller)
+		want         string
+	}{
+		"waiting":          {want: "RESUME"},
+		"restarted":        {hasRestarted: true, want: unverified},
+		"drained, waiting": {reason: "DIMM", want: `create RESUME DRAIN="DIMM" delete`},
+		"failed before":    {reason: "luna: failed: x", want: unverified},
+		"registered": {
+			hasRestarted: true,
+			later:        func(c *controller) { c.state = "IDLE+FAIL" },
+			want:         `DRAIN="luna: restarted, but not verified"`,
+		},
+		"resumed":       {hasRestarted: true, later: func(c *controller) { c.state = "IDLE" }},
+		"asked again":   {later: func(c *controller) { c.state = "IDLE+FAIL+REBOOT_REQUESTED" }},
+		"issued again":  {later: func(c *controller) { c.reason += " : reboot issued" }},
+		"other machine": {later: func(c *controller) { c.reason = "luna: restart other-ABCDEF is pending" }},
+		"release 2.1.0": {later: func(c *controller) { c.reason = "luna: restart ABCDEF is in progress" }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := controller{state: "DOWN+DRAIN+REBOOT_ISSUED", reason: cmp.Or(test.reason, "Reboot ASAP") + " : reboot issued"}
+			var left controller
+			r := Rebooter{Control: c.control, Log: func(line string) { t.Log(line) }}
+			r.Known = func(context.Context) (map[string]bool, error) { return map[string]bool{"n1": true}, nil }
+			r.Redeploy = func(ctx context.Context, _ []string, o rollout.Options) (_ rollout.Report, err error) {
+				if test.hasRestarted {
+					err = o.Guard(ctx, "n1")
+				}
+				left = controller{state: c.state, reason: c.reason}
+				return rollout.Report{}, err
+			}
+			r.Reboot(t.Context(), []string{"n1"})
+			if test.later != nil {
+				test.later(&left)
+			}
+			next := Rebooter{Control: left.control, Log: r.Log}
+			next.Recover(t.Context())
+			if got := strings.Join(left.updates, " "); got != test.want {
 				t.Errorf("got %s, want %s", got, test.want)
 			}
 		})
