@@ -12,23 +12,22 @@ import (
 // Skipped begins the message of a test that [Only] has skipped.
 const Skipped = "only in make soak: "
 
-// setting returns the value of LUNA_SOAK, and whether this run is a soak.
-func setting() (value string, isSoak bool) {
-	value = os.Getenv("LUNA_SOAK")
-	return value, value != ""
-}
+func setting() string { return os.Getenv("LUNA_SOAK") }
+
+// IsOn reports whether this run is a soak. A test can then use another version of a program.
+func IsOn() bool { return setting() != "" }
 
 // Only skips a test or a subtest outside the soak. The reason says why the test does not run for each change.
 func Only(tb testing.TB, reason string) {
 	tb.Helper()
-	if _, isSoak := setting(); !isSoak {
+	if !IsOn() {
 		tb.Skip(Skipped + reason)
 	}
 }
 
 // Size returns long in the soak, and short otherwise: a number of objects or of bytes.
 func Size[T ~int | ~int64 | ~uint64](short, long T) T {
-	if _, isSoak := setting(); isSoak {
+	if IsOn() {
 		return long
 	}
 	return short
@@ -36,15 +35,13 @@ func Size[T ~int | ~int64 | ~uint64](short, long T) T {
 
 // Rounds is like [Size] for repetitions. A number in the variable, such as LUNA_SOAK=10, multiplies long.
 func Rounds[T ~int | ~int64 | ~uint64](short, long T) T {
-	value, _ := setting()
-	factor, _ := strconv.Atoi(value)
+	factor, _ := strconv.Atoi(setting())
 	return Size(short, long*T(max(1, factor)))
 }
 
 // Duration is like [Rounds] for the length of a test. A duration in the variable, such as LUNA_SOAK=5m, replaces long.
 func Duration(short, long time.Duration) time.Duration {
-	value, _ := setting()
-	if given, err := time.ParseDuration(value); err == nil {
+	if given, err := time.ParseDuration(setting()); err == nil {
 		return given
 	}
 	return Rounds(short, long)

@@ -18,7 +18,7 @@ func TestCollection(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root: make deps installs the programs")
 	}
-	requireAnsible(t)
+	useAnsible(t, pluginCore())
 	dir := t.TempDir()
 	env := append(os.Environ(), "HOME="+dir, "LC_ALL=C.UTF-8", "ANSIBLE_COLLECTIONS_PATH="+dir, "ANSIBLE_NOCOLOR=1")
 	install(t, dir, env)

@@ -55,21 +55,12 @@ type player struct {
 func newSite(t *testing.T, labName string, heads int) (*site.Site, *player) {
 	t.Helper()
 	l := labtest.New(t, labName)
-	requireAnsible(t)
+	useAnsible(t, pluginCore())
 	bin, err := site.Bin()
 	must(t, err)
 	s, err := site.New(t.Context(), l, bin, heads)
 	must(t, err)
 	return s, newPlayer(t, s, s.Heads[0])
-}
-
-func requireAnsible(t testing.TB) {
-	t.Helper()
-	for _, program := range []string{"ansible", "ansible-playbook", "ansible-galaxy", "ansible-inventory", "ansible-doc"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Fatalf("%v: run make deps", err)
-		}
-	}
 }
 
 func must(t testing.TB, err error) {

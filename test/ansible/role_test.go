@@ -18,7 +18,7 @@ const maxDuration = 3 * time.Minute
 // and the refusal to create a second cluster.
 func TestRole(t *testing.T) {
 	tree := labtest.SmallTree(t)
-	s := newServers(t, "role", 4, tree)
+	s := newServers(t, debian13Core, "role", 4, tree)
 	for _, v := range s.all[:3] {
 		v.vars = map[string]any{}
 	}
@@ -138,7 +138,7 @@ func (s *servers) refuse() {
 // stops after an error, one head stays drained, and the next run continues the upgrade.
 func TestSerial(t *testing.T) {
 	soak.Only(t, "four runs of the role take minutes")
-	s := newServers(t, "serial", 3)
+	s := newServers(t, machineCore, "serial", 3)
 	h1, h2, w := s.all[0], s.all[1], s.all[2]
 	h1.vars, h2.vars, w.vars = map[string]any{}, map[string]any{}, map[string]any{"luna_witness": true}
 	s.inventory["luna_safe_retries"] = 2

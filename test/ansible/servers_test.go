@@ -51,9 +51,10 @@ type server struct {
 
 // newServers boots n servers without Luna, h1 to hn. At the same time, newServers builds the packages of the first
 // release and the collection.
-func newServers(t *testing.T, labName string, n int, shares ...string) *servers {
+func newServers(t *testing.T, c core, labName string, n int, shares ...string) *servers {
 	t.Helper()
 	labtest.RequireRoot(t)
+	useAnsible(t, c)
 	tree := labtest.HeadTree(t)
 	l := labtest.New(t, labName)
 	s := &servers{TB: t, lab: l, dir: filepath.Join(l.Dir(), "client"), inventory: map[string]any{}}
