@@ -81,6 +81,8 @@ type machine struct {
 	*lab.Node
 	resets chan struct{}
 	boots  atomic.Int64
+	// firmware is locked during a boot, and by stallBoot.
+	firmware sync.Mutex
 }
 
 // newFleet returns a cluster with the configuration of docs/cluster.md, and idle nodes.
@@ -168,7 +170,17 @@ func (f *fleet) operate(ctx context.Context, m *machine) error {
 	return ctx.Err()
 }
 
+// stallBoot keeps the machine in its firmware after the next reset, until the call of the result.
+func (m *machine) stallBoot(t *testing.T) (proceed func()) {
+	m.firmware.Lock()
+	proceed = sync.OnceFunc(m.firmware.Unlock)
+	t.Cleanup(proceed)
+	return proceed
+}
+
 func (f *fleet) install(ctx context.Context, m *machine, root string) error {
+	m.firmware.Lock()
+	defer m.firmware.Unlock()
 	f.slots <- struct{}{}
 	defer func() { <-f.slots }()
 	if err := os.Mkdir(root, 0o755); err != nil {

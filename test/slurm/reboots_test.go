@@ -52,7 +52,8 @@ func followReboots(t *testing.T, suite string, nodes int) {
 	f.run(ctx, "scontrol update NodeName=node002 State=DRAIN Reason='bad DIMM'")
 	f.await(ctx, notIdle, drained)
 	checks := []func(context.Context){
-		f.checkNoHead, f.checkOldReason, f.checkNoGap, f.checkBroken, f.checkGood, f.checkJobReboot, f.checkStop, f.checkUnknown, f.checkCrash,
+		f.checkNoHead, f.checkOldReason, f.checkNoGap, f.checkReserved,
+		f.checkBroken, f.checkGood, f.checkJobReboot, f.checkStop, f.checkUnknown, f.checkCrash,
 	}
 	if !f.has2605() { // this release refuses the command that makes the node idle
 		checks = append(checks, f.checkIdle)
@@ -170,6 +171,16 @@ func (f *fleet) checkNoGap(ctx context.Context) {
 	f.await(ctx, "scontrol show reservation", "No reservations in the system")
 }
 
+// checkReserved verifies that a reservation of the site does not prevent the drain, and remains.
+func (f *fleet) checkReserved(ctx context.Context) {
+	const state = "scontrol show node node002 | grep -o ' State=[^ ]*' | cut -d= -f2"
+	f.run(ctx, "scontrol create ReservationName=repair Nodes=node002 Users=alice Flags=MAINT StartTime=now Duration=60")
+	f.run(ctx, "scontrol reboot ASAP nextstate=RESUME node002")
+	f.await(ctx, isWorking+" || "+state, "IDLE+DRAIN+MAINTENANCE+RESERVED")
+	f.run(ctx, "scontrol delete ReservationName=repair")
+	f.expect(ctx, 0, drained)
+}
+
 func (f *fleet) checkBroken(ctx context.Context) {
 	timeout := time.Duration(30+f.size()*f.secondsPerCall()*3/2) * time.Second
 	f.setOptions(ctx, "--timeout "+timeout.String())
@@ -209,13 +220,13 @@ func (f *fleet) interrupt(ctx context.Context, command string, restarts int) {
 	const slurmdStart = "scontrol show node node001 | grep -o 'SlurmdStartTime=[0-9].*'"
 	oldStart := strings.TrimSpace(f.run(ctx, slurmdStart))
 	f.pack(ctx, "echo interrupted >>etc/changes")
-	f.must(f.machines[0].Cut(ctx))
+	proceed := f.machines[0].stallBoot(f.t)
 	f.rebootCanary(ctx)
 	f.run(ctx, "scontrol reboot nextstate=RESUME node[002-004]")
 	f.await(ctx, held, "4")
 	f.run(ctx, command)
 	f.await(ctx, held, "0")
-	f.must(f.machines[0].Heal(ctx))
+	proceed()
 	f.await(ctx, slurmdStart+" | grep -cvxF "+oldStart, "1")
 	f.expect(ctx, restarts, "node001 idle+drain luna: restarted, but not verified", drained)
 	// Slurm compares whole seconds, and takes a boot in the second of a request for its reboot. The lab's boot time is the start of slurmd.
