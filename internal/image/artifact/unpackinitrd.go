@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"strings"
 
@@ -55,9 +54,8 @@ func UnpackInitrd(r io.Reader, dir string) error {
 // unpackPlain unpacks uncompressed archives, and returns the first bytes of what follows them, or "" at the end.
 func unpackPlain(in *bufio.Reader, root *os.Root) (magic string, err error) {
 	const alignment = 4
-	rest := &io.LimitedReader{R: in, N: math.MaxInt64} // counts the bytes
+	rest := &countingReader{Reader: in}
 	for {
-		offset := math.MaxInt64 - rest.N
 		start, err := in.Peek(4)
 		switch {
 		case err != nil && !errors.Is(err, io.EOF):
@@ -66,7 +64,7 @@ func unpackPlain(in *bufio.Reader, root *os.Root) (magic string, err error) {
 			_, _ = io.CopyN(io.Discard, rest, 1) // padding
 		case string(start) != "0707":
 			return string(start), nil
-		case offset%alignment != 0:
+		case rest.offset%alignment != 0:
 			return "", errors.New("an archive of the initrd does not start at a multiple of four bytes, as Linux demands")
 		default:
 			if err := unpackCPIO(rest, root); err != nil {
@@ -74,6 +72,17 @@ func unpackPlain(in *bufio.Reader, root *os.Root) (magic string, err error) {
 			}
 		}
 	}
+}
+
+type countingReader struct {
+	io.Reader
+	offset int64
+}
+
+func (r *countingReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	r.offset += int64(n)
+	return n, err
 }
 
 // unpackCPIO unpacks one archive. Of several hard links to a file, only the last one in the archive has the content.
