@@ -77,9 +77,15 @@ func TestKernelUpdate(t *testing.T) {
 	if now := careless.signer(); now != "" {
 		t.Errorf("without the key, the module has the signer %s", now)
 	}
-	careless.runAfter(lendKey, `luna osimage shell compute sh -ec 'dkms unbuild $(dkms status | cut -d, -f1); dkms autoinstall'`)
+	const signAgain = `luna osimage shell compute sh -ec 'dkms unbuild $(dkms status | cut -d, -f1); dkms autoinstall'`
+	careless.runAfter(lendKey, signAgain)
 	if now := careless.signer(); now != signer {
 		t.Errorf("with the key, the module has the signer %q, want %s", now, signer)
+	}
+	saved := c.run("cksum /root/compute.key")
+	careless.runAfter(lendKey, "rm /opt/luna/os/compute/var/lib/dkms/mok.pub; "+signAgain+" || true")
+	if now := c.run("cksum /root/compute.key"); now != saved {
+		t.Error("without a certificate, DKMS has overwritten the saved key")
 	}
 }
 
