@@ -119,8 +119,24 @@ func limitsWithoutIPv4(c *cluster) {
 	}
 }
 
-// countResets opens idle connections, and counts those that the head drops for new ones. It closes the others after their timeout.
-func (c *cluster) countResets(each int, hosts ...*lab.Host) (resets int) {
+// countResets counts the idle connections that the head drops for new ones. The name server closes an idle connection after two
+// seconds, so a slower round never has all of them open at once, and proves nothing.
+func (c *cluster) countResets(each int, hosts ...*lab.Host) int {
+	const idleTimeout, rounds = 2 * time.Second, 20
+	for range rounds {
+		resets, opening := c.openIdle(each, hosts)
+		if opening < idleTimeout*3/4 {
+			return resets
+		}
+		c.Logf("opening the connections took %s", opening)
+	}
+	c.Fatal("this machine is too busy to open the connections within their timeout")
+	return 0
+}
+
+// openIdle opens idle connections, and waits until the head has ended all of them. opening is the time until the last one was open.
+func (c *cluster) openIdle(each int, hosts []*lab.Host) (resets int, opening time.Duration) {
+	start := time.Now()
 	var conns []net.Conn
 	for i := range each * len(hosts) {
 		conn, err := hosts[i%len(hosts)].Dial(c.Context(), "tcp", netip.AddrPortFrom(c.head.Addr, 53).String())
@@ -128,13 +144,14 @@ func (c *cluster) countResets(each int, hosts ...*lab.Host) (resets int) {
 		defer conn.Close()
 		conns = append(conns, conn)
 	}
+	opening = time.Since(start)
 	for _, conn := range conns {
 		c.must(conn.SetReadDeadline(time.Now().Add(time.Minute)))
 		if _, err := conn.Read(make([]byte, 1)); errors.Is(err, syscall.ECONNRESET) {
 			resets++
 		}
 	}
-	return resets
+	return resets, opening
 }
 
 func doctorWithoutIPv4(c *cluster) {
