@@ -13,6 +13,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -28,8 +29,9 @@ const (
 	// sealProgram is the value of os.Args[0] in the child process of HasSealedLog.
 	sealProgram = "luna-find-raft-seal"
 
-	// checkTimeout bounds the check. 100,000 entries take about a second.
-	checkTimeout = 90 * time.Second
+	// checkMaxCPU bounds the CPU time of the check. 100,000 entries take about a second. The time
+	// for reading has no limit, because a slow disk is no damage.
+	checkMaxCPU = 90 * time.Second
 
 	// checkMaxStack bounds the stack of the child process. Pages with circular references cause an
 	// endless recursion in bbolt.
@@ -62,7 +64,7 @@ func CheckChild() {
 		return
 	}
 	debug.SetMaxStack(checkMaxStack)
-	go limitHeap()
+	go limitCheck()
 	if err := check(os.Args[1]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -70,13 +72,19 @@ func CheckChild() {
 	os.Exit(0)
 }
 
-// limitHeap ends the process when the heap becomes too large.
-func limitHeap() {
+// limitCheck ends the process when it has used too much memory or CPU time.
+func limitCheck() {
 	for range time.Tick(20 * time.Millisecond) {
 		var memory runtime.MemStats
 		runtime.ReadMemStats(&memory)
 		if memory.HeapSys > checkMaxHeap {
 			fmt.Fprintln(os.Stderr, "a page has a wrong length: the check needs too much memory")
+			os.Exit(1)
+		}
+		var usage syscall.Rusage
+		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for wrong arguments
+		if time.Duration(usage.Utime.Nano()) > checkMaxCPU {
+			fmt.Fprintln(os.Stderr, "pages refer to each other: the check does not end")
 			os.Exit(1)
 		}
 	}
@@ -115,10 +123,8 @@ func runCheck(program, path string) error {
 		}
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), checkTimeout)
-	defer cancel()
 	var output bytes.Buffer
-	child := exec.CommandContext(ctx, "/proc/self/exe")
+	child := exec.CommandContext(context.Background(), "/proc/self/exe")
 	child.Args = []string{program, path}
 	child.Stderr = &output
 	err := child.Run()

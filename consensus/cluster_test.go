@@ -41,7 +41,13 @@ type list struct {
 	lines []string
 }
 
+// expensive is a command that takes longer than minReplay.
+const expensive = "expensive"
+
 func (l *list) Apply(log *raft.Log) any {
+	if string(log.Data) == expensive {
+		time.Sleep(minReplay + time.Millisecond)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lines = append(l.lines, string(log.Data))

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -27,6 +29,8 @@ type machine struct {
 
 	restored uint64 // the last entry that storage.restore has applied
 	behind   bool   // raft has not reached the restored entry yet
+
+	replay atomic.Int64 // nanoseconds that the entries since the newest snapshot have taken
 }
 
 var _ raft.ConfigurationStore = (*machine)(nil)
@@ -38,7 +42,9 @@ func (m *machine) Apply(log *raft.Log) any {
 	}
 	var result any
 	if !bytes.Equal(log.Extensions, barrier) {
+		start := time.Now()
 		result = m.fsm.Apply(log)
+		m.replay.Add(int64(time.Since(start)))
 	}
 	if m.file != nil {
 		m.file.write(log.Index, log.Term)
@@ -66,6 +72,7 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	if m.behind {
 		return nil, raft.ErrNothingNewToSnapshot
 	}
+	m.replay.Store(0) // if the snapshot fails, further entries cause the next attempt
 	return m.fsm.Snapshot()
 }
 
@@ -84,6 +91,7 @@ func (m *machine) Restore(src io.ReadCloser) error {
 		return err
 	}
 	m.restored, m.behind = 0, false
+	m.replay.Store(0)
 	m.applied.raise(snapshot.index)
 	return nil
 }

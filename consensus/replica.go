@@ -15,7 +15,7 @@ import (
 const (
 	// raft takes a snapshot when the log has snapshotThreshold entries since the last
 	// snapshot. raft keeps trailingLogs older entries: after a short absence, a head receives
-	// entries instead of the whole state.
+	// entries instead of the whole state. compact.go has further limits for expensive entries.
 	snapshotThreshold = 8192
 	trailingLogs      = 10240
 	snapshotInterval  = 2 * time.Minute
@@ -109,6 +109,7 @@ func openReplica(cfg *Config, fsm raft.FSM, trans *transport, logger hclog.Logge
 		return false
 	}))
 	go r.receive()
+	go r.compact(cfg.Logger)
 	return r, nil
 }
 

@@ -357,7 +357,7 @@ func testReadOnlyLeader(t *testing.T, s *site.Site, d *testDisk, failing *site.H
 }
 
 // TestDiskFullDuringSnapshot verifies that a head survives a full disk when a Raft snapshot is due,
-// and writes the snapshot later. The test needs thousands of log entries and some minutes.
+// and writes a snapshot later.
 // testFullAtStart covers a snapshot without sufficient space, too.
 func TestDiskFullDuringSnapshot(t *testing.T) {
 	soak.Only(t, "takes some minutes")
@@ -379,37 +379,20 @@ func TestDiskFullDuringSnapshot(t *testing.T) {
 	addGroup(t, s.Heads[0], kernelTree(t, s.Lab))
 	luna(t, s.Heads[0], "node", "add", "-g", "compute", "-n", "node[001-999]")
 
-	const entries = 8500 // more than snapshotThreshold in package consensus
-	var writers []*writeLoad
-	for i := range 6 {
-		writers = append(writers, startWrites(t, s.Heads[i%2]))
-	}
-	applied := func() (index uint64) {
-		var list []site.HeadStatus
-		must(t, failing.JSON(t.Context(), &list, "head", "list"))
-		for _, h := range list {
-			index = max(index, h.Applied)
-		}
-		return index
-	}
-	must(t, site.Until(t.Context(), 10*time.Minute, "the log is long", func() error {
-		if n := applied(); n < entries {
-			return fmt.Errorf("%d entries", n)
-		}
-		return nil
-	}))
-	for _, w := range writers {
-		w.end(t, "while the log grows")
+	changes := 0
+	changeAll := func() { // a few bytes in the log, and much work for a start
+		changes++
+		luna(t, s.Heads[0], "node", "set", "%compute", fmt.Sprint("comment=", changes))
 	}
 	snapshots := func() []string {
 		all, err := filepath.Glob(filepath.Join(d.dir, "raft/snapshots/*[0-9]"))
 		must(t, err)
 		return all
 	}
-	before := len(snapshots())
 	d.fill(t, 64) // less space than needed for the snapshot
 	w := startWrites(t, s.Heads[0])
 	must(t, site.Until(t.Context(), 6*time.Minute, "a write fails", func() error {
+		changeAll()
 		text, err := os.ReadFile(failing.Agent.Log())
 		if err != nil || !strings.Contains(string(text), "no space left") {
 			return fmt.Errorf("%v, %w", snapshots(), err)
@@ -418,11 +401,13 @@ func TestDiskFullDuringSnapshot(t *testing.T) {
 	}))
 	w.end(t, "while a snapshot is due and the disk is full")
 	checkAgentRunning(t, failing, pid)
+	before := snapshots()
 	d.free(t)
 	waitForWarning(t, s.Heads[0], failing)
 	waitForMesh(t, s)
 	must(t, site.Until(t.Context(), 6*time.Minute, "a snapshot succeeds", func() error {
-		if len(snapshots()) <= before {
+		changeAll()
+		if slices.Equal(snapshots(), before) {
 			return fmt.Errorf("%v", snapshots())
 		}
 		return nil

@@ -73,6 +73,10 @@ func runAgent(cmd *cobra.Command, s *settings) error {
 	logLevel.Set(*parseLevel(s.level))
 	s.agent.Logger = newLogger(s.format, logLevel)
 	go limitMemory(ctx)
+	running, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var state serviceState
+	go notify(running, &state, s.agent.Logger) // the data of a large cluster can take minutes on a slow disk
 	a, err := agent.New(s.agent)
 	if errors.Is(err, agent.ErrDamaged) || errors.Is(err, agent.ErrMismatch) {
 		return cli.Exit(exitConfig, err)
@@ -80,10 +84,8 @@ func runAgent(cmd *cobra.Command, s *settings) error {
 	if err != nil {
 		return err
 	}
-	running, cancel := context.WithCancel(ctx)
-	defer cancel()
+	state.agent.Store(a)
 	go reloadOnHangup(running, hangup, cmd.LocalNonPersistentFlags(), s, logLevel)
-	go notify(running, a, s.agent.Logger)
 	return a.Run(ctx)
 }
 

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -14,12 +15,26 @@ import (
 	"github.com/clustervision/luna/agent"
 )
 
+// serviceState is the state of the agent, also before the agent has read its data.
+type serviceState struct{ agent atomic.Pointer[agent.Agent] }
+
+func (s *serviceState) readiness() (ready bool, status string) {
+	if a := s.agent.Load(); a != nil {
+		return a.Readiness()
+	}
+	return false, "reads its data"
+}
+
+func (s *serviceState) isResponsive() bool {
+	a := s.agent.Load()
+	return a != nil && a.Responsive()
+}
+
 // notify reports the readiness, the status and the watchdog signal of the agent to systemd (sd_notify(3)). notify
 // returns if there is no service manager.
-func notify(ctx context.Context, a *agent.Agent, log *slog.Logger) {
-	const interval = time.Second
-	send := func(state string) bool {
-		sent, err := daemon.SdNotify(false, state)
+func notify(ctx context.Context, state *serviceState, log *slog.Logger) {
+	send := func(message string) bool {
+		sent, err := daemon.SdNotify(false, message)
 		if err != nil {
 			log.Warn("cannot report the state to systemd", "err", err)
 		}
@@ -31,7 +46,7 @@ func notify(ctx context.Context, a *agent.Agent, log *slog.Logger) {
 	}
 	ready, status, lastWatchdog := false, "", time.Time{}
 	for {
-		agentReady, newStatus := a.Readiness()
+		agentReady, newStatus := state.readiness()
 		if newStatus != status && !send("STATUS="+newStatus) {
 			return // no service manager
 		}
@@ -42,9 +57,13 @@ func notify(ctx context.Context, a *agent.Agent, log *slog.Logger) {
 		case !ready:
 			send("EXTEND_TIMEOUT_USEC=30000000") // the head loads the local state, or receives newer changes
 		}
-		if watchdog > 0 && time.Since(lastWatchdog) > watchdog/3 && a.Responsive() {
+		if watchdog > 0 && time.Since(lastWatchdog) > watchdog/3 && state.isResponsive() {
 			lastWatchdog = time.Now()
 			send(daemon.SdNotifyWatchdog)
+		}
+		interval := time.Second
+		if !ready {
+			interval = 100 * time.Millisecond // systemctl start waits
 		}
 		select {
 		case <-ctx.Done():

@@ -54,13 +54,28 @@ func TestNotify(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var tasks sync.WaitGroup
+	var state serviceState
+	tasks.Go(func() { notify(ctx, &state, slog.New(slog.DiscardHandler)) })
+	const moreTime = "EXTEND_TIMEOUT_USEC=30000000"
+	for _, want := range []string{"STATUS=reads its data", moreTime, moreTime} {
+		if got := next(); got != want {
+			t.Errorf("heard %q before the agent has its data, want %q", got, want)
+		}
+	}
+	state.agent.Store(a)
 	tasks.Go(func() {
 		if err := a.Run(ctx); err != nil {
 			t.Error(err)
 		}
 	})
-	tasks.Go(func() { notify(ctx, a, slog.New(slog.DiscardHandler)) })
-	for _, want := range []string{"STATUS=belongs to no cluster: waits for `luna cluster init` or `luna join`", "READY=1", "WATCHDOG=1"} {
+	status := next()
+	for status == moreTime {
+		status = next()
+	}
+	if status != "STATUS=belongs to no cluster: waits for `luna cluster init` or `luna join`" {
+		t.Errorf("heard the status %q", status)
+	}
+	for _, want := range []string{"READY=1", "WATCHDOG=1"} {
 		if got := next(); got != want {
 			t.Errorf("heard %q, want %q", got, want)
 		}

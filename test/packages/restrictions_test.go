@@ -18,6 +18,7 @@ func restrictions(t *testing.T, h head) {
 	t.Run("Grab", func(t *testing.T) { grab(t, head{h.Container, t}) })
 	t.Run("BIND", func(t *testing.T) { zones(t, head{h.Container, t}) })
 	t.Run("Watchdog", func(t *testing.T) { watchdog(t, head{h.Container, t}) })
+	t.Run("SlowStart", func(t *testing.T) { slowStart(t, head{h.Container, t}) })
 }
 
 // clone verifies that a clone has the device files, owners, modes, capabilities and attributes of the tree. The trees
@@ -80,6 +81,24 @@ func watchdog(t *testing.T, h head) {
 		t.Errorf("the journal has no watchdog timeout with a stack trace:\n%s", out)
 	}
 	h.run("sh", "-euc", `rm -r /run/systemd/system/luna.service.d; systemctl daemon-reload; systemctl restart luna`)
+}
+
+// slowStart verifies that systemd lets the agent read its data for longer than TimeoutStartSec. A named pipe in the place of
+// the first file stands for a slow disk.
+func slowStart(t *testing.T, h head) {
+	h.run("sh", "-euc", `systemctl stop luna; mkdir -p /run/systemd/system/luna.service.d
+		printf '[Service]\nTimeoutStartSec=3s\nRestart=no\n' >/run/systemd/system/luna.service.d/test.conf; systemctl daemon-reload
+		cd /var/lib/luna; mv identity.json slow; mkfifo identity.json; systemctl start --no-block luna
+		timeout 60 sh -c 'exec 3>identity.json; mv slow identity.json; sleep 5; systemctl show -P StatusText luna >/tmp/status; cat identity.json >&3'`)
+	if status := strings.TrimSpace(h.run("cat", "/tmp/status")); status != "reads its data" {
+		t.Errorf("the status during the start is %q", status)
+	}
+	pid := h.unit("MainPID")
+	h.run("systemctl", "start", "luna") // waits for the running start
+	if now := h.unit("MainPID"); now != pid {
+		t.Errorf("process %s has replaced %s", now, pid)
+	}
+	h.run("sh", "-euc", `rm -r /run/systemd/system/luna.service.d; systemctl daemon-reload; luna node list`)
 }
 
 // withoutQuorum verifies that the agent starts without quorum. An installation of the package must not wait for the
