@@ -71,6 +71,6 @@ func (c *Comparison) needBeforePlan(n *inventory.Node, sent inventory.Sent, stat
 
 // isTooSlow reports whether the request has no time left for the files of a node. A later request continues with these nodes.
 func (c *Comparison) isTooSlow(n *inventory.Node) bool {
-	_, isKnown := c.fileSums.Load(n.ID)
+	_, isKnown := c.knownFiles(n)
 	return !isKnown && time.Now().After(c.deadline)
 }

@@ -33,7 +33,7 @@ type Settings struct {
 
 	standIns standIns
 	system   *sync.Map // ID of a node to its systemDigests
-	fileSums sync.Map  // ID of a node to Digests.Files
+	fileSums *sync.Map // ID of a node to its fileSum
 	own      sync.Map  // ID of a node to Digests.Own
 	groups   sync.Map  // ID of a group to the result of Group
 }
@@ -46,25 +46,40 @@ var sources = append(render.Sources[:], "bmcsetup")
 var last struct {
 	sync.Mutex
 	*Settings
+	seen *inventory.Inventory // by the last call. Its journal reaches further than that of Settings.inv
 }
 
 // Of returns the Settings of an inventory.
 func Of(inv *inventory.Inventory) *Settings {
 	last.Lock()
 	defer last.Unlock()
-	earlier := last.Settings
+	earlier, before := last.Settings, last.seen
+	last.seen = inv
 	if earlier != nil && earlier.nodes == inv.Revision("node") && slices.Equal(earlier.revisions, revisionsOf(inv)) {
 		return earlier
 	}
 	last.Settings = newSettings(inv)
-	if earlier != nil && slices.Equal(earlier.revisions, last.revisions) { // the system of a node does not depend on other nodes
-		last.system = earlier.system
+	if earlier != nil && slices.Equal(earlier.revisions, last.revisions) {
+		last.inherit(earlier, render.ReachOf(before, inv))
 	}
 	return last.Settings
 }
 
+// inherit keeps the results that a change of nodes has not affected. Each result belongs to one form of its node.
+func (s *Settings) inherit(earlier *Settings, reach render.Reach) {
+	s.system = earlier.system // the system of a node does not depend on other nodes
+	if !reach.All {
+		s.fileSums = earlier.fileSums
+	}
+	if reach.IsEmpty() {
+		s.files = earlier.files // with its lists of nodes
+	}
+}
+
 func newSettings(inv *inventory.Inventory) *Settings {
-	s := &Settings{inv: inv, nodes: inv.Revision("node"), revisions: revisionsOf(inv), system: new(sync.Map), files: render.New(inv), ownFiles: render.WithoutNodes(inv)}
+	s := &Settings{inv: inv, nodes: inv.Revision("node"), revisions: revisionsOf(inv), files: render.New(inv), ownFiles: render.WithoutNodes(inv)}
+	s.system = new(sync.Map)
+	s.fileSums = new(sync.Map)
 	if c, ok := inv.Cluster(); ok {
 		s.key = c.Secrets.NodeKey()
 	}
@@ -137,7 +152,24 @@ type systemDigests struct {
 
 // Files returns the digest of the files and accounts.
 func (s *Settings) Files(n *inventory.Node) string {
-	return remember(&s.fileSums, n.ID, func() string { return s.sum(s.files.Digest(n)) })
+	sum, isKnown := s.knownFiles(n)
+	if !isKnown {
+		sum = s.sum(s.files.Digest(n))
+		s.fileSums.Store(n.ID, fileSum{n, sum})
+	}
+	return sum
+}
+
+// fileSum is a result of Files for one form of a node.
+type fileSum struct {
+	node *inventory.Node
+	sum  string
+}
+
+func (s *Settings) knownFiles(n *inventory.Node) (sum string, isKnown bool) {
+	stored, _ := s.fileSums.Load(n.ID)
+	known, _ := stored.(fileSum)
+	return known.sum, known.node == n
 }
 
 // Own returns the digest of everything that a node gets, apart from the lists of nodes in its files.

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"pgregory.net/rapid"
 
 	"github.com/clustervision/luna/fsm"
+	_ "github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -90,6 +92,48 @@ func TestCacheFollowsTheNode(t *testing.T) {
 	c.do(t, inventory.Apply{Document: kit.Document(`{"nodes": {"n1": {"kernopts": "nosmt"}}}`)})
 	if c.running() == before {
 		t.Error("the digests have not changed")
+	}
+}
+
+// TestCacheEqualsNewDigests verifies that no sequence of changes and dry runs leaves an old digest.
+func TestCacheEqualsNewDigests(test *testing.T) {
+	ofNodes := []string{`{"comment":"x"}`, `{"comment":"y"}`, `{"vars":{"x":"1"}}`, `{"vars":{"x":"2"}}`, `{"tags":["a"]}`, `{"tags":[]}`, `{"group":"cpu"}`}
+	templates := []string{`{{.Vars.x}}`, `{{range .Nodes}}{{.}}{{index .Vars "x"}}{{end}}`, `{{nodes "@a"}}`, `{{knownhosts .Nodes}}`}
+	rapid.Check(test, func(t *rapid.T) {
+		c := newCluster(test, 3)
+		setTemplate := fmt.Sprintf(`{"files":{"/etc/hosts":{"content":%q}}}`, rapid.SampledFrom(templates).Draw(t, "template"))
+		c.do(test, inventory.Apply{Document: kit.Document(setTemplate)})
+		for range 8 {
+			name := rapid.SampledFrom([]string{"n1", "n2", "n4"}).Draw(t, "node")
+			fields := rapid.SampledFrom(ofNodes).Draw(t, "fields")
+			change := inventory.Apply{Document: kit.Document(fmt.Sprintf(`{"nodes":{%q:%s}}`, name, fields))}
+			if rapid.IntRange(0, 5).Draw(t, "deletes") == 0 {
+				change = inventory.Apply{Mode: inventory.ModeDelete, Document: kit.Document(fmt.Sprintf(`{"nodes":{%q:{}}}`, name))}
+			}
+			result, _, inv := c.Preview(inventory.Envelope{Command: change})
+			if result.Error != nil || inv == nil { // the node is missing, or nothing changes
+				continue
+			}
+			if rapid.IntRange(0, 3).Draw(t, "dry run") > 0 {
+				c.do(test, change)
+				inv = c.View()
+			}
+			for n := range inv.Nodes() {
+				if got, want := Of(inv).Files(n), newSettings(inv).Files(n); got != want {
+					t.Fatalf("the files of %s have the digest %s, want %s", n.Name, got, want)
+				}
+			}
+		}
+	})
+}
+
+func TestCommentKeepsTheDigestsOfOtherNodes(t *testing.T) {
+	c := newCluster(t, 2)
+	c.running()
+	c.do(t, inventory.Apply{Document: kit.Document(`{"nodes": {"n2": {"comment": "x"}}}`)})
+	n, _ := c.View().Node("n1")
+	if _, isKnown := Of(c.View()).knownFiles(n); !isKnown {
+		t.Error("the files of n1 are rendered again")
 	}
 }
 

@@ -19,7 +19,15 @@ type finder func(*inventory.Inventory, scope) []fault
 
 // rules apply to each command and to the status. A rule reads only the types of objects in sources. Each rule needs an example
 // in agent.TestWarningsAppearInStatus.
-var rules = []rule{
+var rules = slices.Concat(settingRules, renderRules, contentRules)
+
+// renderRules and contentRules read only what templates can see. Each fault of renderRules concerns the files of one node.
+var (
+	renderRules  = []rule{{"templates", ofTemplates}, {"files of tags", ofTags}}
+	contentRules = []rule{{"leftovers in files", ofLeftovers}}
+)
+
+var settingRules = []rule{
 	{"network", ofNetworks},
 	{"long search list", ofSearch},
 	{"netmasks", ofNetmasks},
@@ -34,9 +42,6 @@ var rules = []rule{
 	{"not promoted", eachGroup(ofPromotion)},
 	{"fips", eachOSImage(ofFIPS)},
 	{"mac addresses", ofMACs},
-	{"templates", ofTemplates},
-	{"files of tags", ofTags},
-	{"leftovers in files", ofLeftovers},
 	{"accounts", ofAccounts},
 	{"password hashes", ofHashes},
 	{"secrets", ofSecrets},

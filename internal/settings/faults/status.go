@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
@@ -19,6 +20,9 @@ type Cache struct {
 	reserved  inventory.Revision
 	problems  []finding.Warning
 	advice    []string
+
+	seen               *inventory.Inventory // by the last call
+	rendered, contents []fault              // of renderRules and contentRules
 }
 
 // Status returns the messages of all rules.
@@ -26,6 +30,7 @@ func (c *Cache) Status(inv *inventory.Inventory) (problems []finding.Warning, ad
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.update(inv)
+	c.seen = inv
 	missing, optional := split(list(steps, inv, everything(inv)))
 	return append(fold(missing, maxListed, correctFirst), c.problems...), slices.Concat(c.advice, listed(optional))
 }
@@ -38,11 +43,27 @@ func (c *Cache) update(inv *inventory.Inventory) {
 	if revisions == c.revisions && inv.ReservedRevision() == c.reserved {
 		return
 	}
-	problems, advised := split(list(rules, inv, everything(inv)))
+	c.updateFiles(inv)
+	problems, advised := split(slices.Concat(list(settingRules, inv, everything(inv)), c.rendered, c.contents))
 	c.revisions = revisions
 	c.reserved = inv.ReservedRevision()
 	c.problems = fold(problems, maxListed, correctFirst)
 	c.advice = listed(advised)
+}
+
+// updateFiles renders only what a change can have reached, because these rules take most of the time.
+func (c *Cache) updateFiles(inv *inventory.Inventory) {
+	reach := render.ReachOf(c.seen, inv)
+	if reach.IsEmpty() {
+		return
+	}
+	s := everything(inv)
+	c.contents = list(contentRules, inv, s)
+	if !reach.All && len(c.rendered) == 0 { // a known fault may hide the same fault of other nodes
+		s.files = false
+		s.nodes = reach.Nodes()
+	}
+	c.rendered = list(renderRules, inv, s)
 }
 
 // listed returns the messages for the status.

@@ -3,14 +3,12 @@ package render
 import (
 	"bytes"
 	"cmp"
-	"iter"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -31,7 +29,7 @@ func changed(before, after *inventory.Inventory, selected func(*inventory.Node) 
 	c.deadline = time.Now().Add(maxSeconds * time.Second)
 	c.before.limit = maxCheckSeconds * time.Second
 	c.after.limit = c.before.limit
-	for n := range c.candidates() {
+	for n := range ReachOf(before, after).Nodes() {
 		if !selected(n) {
 			continue
 		}
@@ -41,21 +39,6 @@ func changed(before, after *inventory.Inventory, selected func(*inventory.Node) 
 		}
 	}
 	return found
-}
-
-// MayDiffer reports whether the files of a node can differ in two inventories. It renders nothing.
-func MayDiffer(before, after *inventory.Inventory) bool {
-	if before.Count("file")+after.Count("file") == 0 {
-		return false
-	}
-	if !slices.ContainsFunc(Sources[:], func(object string) bool { return before.Revision(object) != after.Revision(object) }) {
-		return false
-	}
-	c := comparison{before: New(before), after: New(after)}
-	for range c.candidates() {
-		return true
-	}
-	return false
 }
 
 // comparison compares the files of nodes in two inventories.
@@ -74,60 +57,9 @@ type likeness struct {
 	tags, vars      string // vars has only the names
 }
 
-// candidates returns the nodes whose setups can differ. The cost of a change of a few nodes does not depend on the size of the
-// cluster, unless a template lists nodes.
-func (c *comparison) candidates() iter.Seq[*inventory.Node] {
-	before := c.before.inv
-	after := c.after.inv
-	ids, few := after.NodesChangedSince(before)
-	others := slices.ContainsFunc(Sources[:], func(object string) bool { return object != "node" && before.Revision(object) != after.Revision(object) })
-	if others || !few {
-		return after.Nodes()
-	}
-	var nodes []*inventory.Node
-	visible := false // templates can see the change
-	for _, id := range ids {
-		was, existed := before.NodeByID(id)
-		is, exists := after.NodeByID(id)
-		if existed && exists && c.lookAlike(was, is) {
-			continue
-		}
-		visible = true
-		if exists {
-			nodes = append(nodes, is)
-		}
-	}
-	if visible && c.after.listsNodes() {
-		return after.Nodes()
-	}
-	return slices.Values(nodes)
-}
-
-// lookAlike reports whether templates see no difference between the two forms of a node.
-func (c *comparison) lookAlike(was, is *inventory.Node) bool {
-	return reflect.DeepEqual(c.before.site.node(was), c.after.site.node(is))
-}
-
-// nodeLists matches the ways in which a template reads other nodes.
-var nodeLists = lazyregexp.New(`\b(Nodes|Groups|nodes)\b`)
-
-// listsNodes reports whether a template may read other nodes than its own.
-func (r *Renderer) listsNodes() bool {
-	for f := range r.inv.Files() {
-		if !f.Template {
-			continue
-		}
-		content, _ := f.Bytes() // an invalid content reads nothing
-		if nodeLists.Match(content) {
-			return true
-		}
-	}
-	return false
-}
-
 // differs reports whether a node has different files.
 func (c *comparison) differs(was, is *inventory.Node) bool {
-	hasChanged := was != is && !c.lookAlike(was, is)
+	hasChanged := !lookAlike(c.before, c.after, was, is)
 	hasOwnFiles := c.before.hasOwnFiles(was) || c.after.hasOwnFiles(is)
 	if hasChanged || hasOwnFiles {
 		return !c.sameFiles(was, is)
