@@ -2,6 +2,8 @@ package agent_test
 
 import (
 	"crypto/tls"
+	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -9,9 +11,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
 )
 
 // browser is a browser with a link of `luna web`, at one head.
@@ -57,6 +62,45 @@ func (b browser) send(t *testing.T, method, path string) (status int, answer str
 	text, err := io.ReadAll(resp.Body)
 	noError(t, err)
 	return resp.StatusCode, string(text)
+}
+
+// TestWebPageOfLargeCluster verifies that the page gets an earlier answer only until the next change, also one at another head, and that
+// no other client gets it.
+func TestWebPageOfLargeCluster(t *testing.T) {
+	t.Parallel()
+	heads := agenttest.Mesh(t, 2)
+	addNodes(t, heads[0], "node001")
+	heads[0].Do(t, inventory.Apply{Document: kit.Document(`{"networks": {"large": {"network": "10.64.0.0/16"}},
+		"groups": {"large": {"osimage": "compute", "interfaces": {"BOOTIF": {"4": "large"}}}}}`)})
+	names, err := inventory.ExpandHostlist("n[0001-1000]")
+	noError(t, err)
+	heads[0].Do(t, kit.AddNodes{Group: "large", Names: names})
+	link, err := heads[0].Client.WebLink(t.Context())
+	noError(t, err)
+	b, _ := newBrowser(t, heads[1], link.URL)
+	for i, path := range []string{"/v1/overview", "/v1/status", "/v1/why", "/v1/overview/nodes"} {
+		_, before := b.send(t, http.MethodGet, path)
+		heads[0].Do(t, kit.AddNodes{Group: "large", Names: []string{fmt.Sprint("a", i)}})
+		if status, after := b.send(t, http.MethodGet, path); status != http.StatusOK || after == before {
+			t.Errorf("%s answers %d, and hides the new node", path, status)
+		}
+	}
+
+	var shared api.Overview
+	agenttest.Eventually(t, time.Minute, "two requests share an answer", func() bool { // unless the heads have recorded something in between
+		_, first := b.send(t, http.MethodGet, "/v1/overview")
+		_, second := b.send(t, http.MethodGet, "/v1/overview")
+		noError(t, json.Unmarshal([]byte(second), &shared))
+		return first == second
+	})
+	resp, err := heads[1].Client.HTTP.Get(heads[1].Client.Base + "/v1/overview") //nolint:noctx // the head answers at once
+	noError(t, err)
+	defer resp.Body.Close()
+	var own api.Overview
+	noError(t, json.NewDecoder(resp.Body).Decode(&own))
+	if !own.Time.After(shared.Time) {
+		t.Errorf("a client of the API gets the overview of %v, and the page has that of %v", own.Time, shared.Time)
+	}
 }
 
 // TestWebLinkOnlyReads sends a request to each route of the API with the cookie of a link. Only the requests of the web page are

@@ -32,6 +32,8 @@ type Caller struct {
 	Role Role
 	// Refusal is the reason why the certificate of the caller is not accepted. Role is RoleNobody then.
 	Refusal *inventory.Error
+	// IsWebPage means that a browser has sent the request, with a link of `luna web`.
+	IsWebPage bool
 }
 
 func (c Caller) refusal() *inventory.Error {
@@ -130,6 +132,7 @@ type servedHead struct {
 	followers atomic.Int64 // clients that follow events
 	undos     undoChecks
 	renderers render.Cache
+	recent    sync.Map // key to *recentAnswer: see recently
 }
 
 type servedKey struct{}
@@ -194,6 +197,7 @@ func newServer(version string) *server {
 	turnRoutes(s)
 	diskRoutes(s)
 	addressRoutes(s)
+	nameRoutes(s)
 	s.consoles()
 	s.headJobs()
 	s.why()

@@ -58,8 +58,11 @@ type nodeTableQuery struct {
 }
 
 func (s *server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[NodeTable], error) {
-	states := s.briefStates(ctx, nil)
-	table, err := q.table(nodeRowsOf(backend(ctx).View(), states))
+	rows, _ := recently(ctx, "rows", func() ([]NodeRow, error) {
+		states := s.briefStates(ctx, nil)
+		return nodeRowsOf(backend(ctx).View(), states), nil
+	})
+	table, err := q.table(rows.Body)
 	return &body[NodeTable]{table}, err
 }
 

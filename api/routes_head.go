@@ -128,8 +128,7 @@ func (s *server) heads() {
 		return &body[Safety]{r}, err
 	})
 	on(s, RoleReader, "GET", "/v1/status", "Show the state of the cluster", func(ctx context.Context, _ *none) (*body[ClusterStatus], error) {
-		r, err := backend(ctx).Status(ctx)
-		return &body[ClusterStatus]{r}, err
+		return recently(ctx, "status", func() (ClusterStatus, error) { return backend(ctx).Status(ctx) })
 	})
 	on(s, RoleLocal, "GET", "/v1/backup", "Back up the cluster with all secrets, without the images", func(ctx context.Context, _ *none) (*raw, error) {
 		reveal(ctx, true)

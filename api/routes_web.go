@@ -65,15 +65,7 @@ func (s *server) web() {
 		By string `query:"by" enum:"group,tag,switch" default:"group" doc:"a row for each group, tag or switch"`
 	},
 	) (*body[Overview], error) {
-		self, err := backend(ctx).Self(ctx)
-		if err != nil {
-			return nil, err
-		}
-		states := backend(ctx).States(ctx, nil)
-		o := overviewOf(backend(ctx).View(), states, in.By, self.Time)
-		o.Groups = progressOf(backend(ctx).View(), states, self.Time)
-		o.Head = self.Name
-		return &body[Overview]{o}, nil
+		return recently(ctx, "overview by "+in.By, func() (Overview, error) { return overview(ctx, in.By) })
 	})
 	on(s, RoleReader, "GET", "/v1/nodes/{name}/overview", "Show the hardware of a node, and its files without contents", func(ctx context.Context, in *named) (*body[NodeOverview], error) {
 		inv := backend(ctx).View()
@@ -83,6 +75,18 @@ func (s *server) web() {
 		}
 		return &body[NodeOverview]{nodeOverviewOf(inv, n)}, nil
 	})
+}
+
+func overview(ctx context.Context, by string) (Overview, error) {
+	self, err := backend(ctx).Self(ctx)
+	if err != nil {
+		return Overview{}, err
+	}
+	states := backend(ctx).States(ctx, nil)
+	o := overviewOf(backend(ctx).View(), states, by, self.Time)
+	o.Groups = progressOf(backend(ctx).View(), states, self.Time)
+	o.Head = self.Name
+	return o, nil
 }
 
 // overviewOf returns the overview of all nodes, with a row for each group, tag or switch.

@@ -2,8 +2,11 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
+
+	"github.com/clustervision/luna/internal/text/finding"
 )
 
 // DiagnosisBackend explains the problems of nodes.
@@ -19,25 +22,33 @@ func (s *server) why() {
 		Notes bool   `query:"notes" doc:"also return hints about the selected nodes that are not problems"`
 	},
 	) (*body[[]Finding], error) {
-		var names []string
-		if in.Names != "" {
-			nodes, err := selectNodes(backend(ctx).View(), "", in.Names)
-			if err != nil {
-				return nil, err
-			}
-			names = make([]string, len(nodes))
-			for i, n := range nodes {
-				names[i] = n.Name
-			}
+		if in.Names == "" {
+			return recently(ctx, fmt.Sprint("why, notes ", in.Notes), func() ([]Finding, error) { return findingsOf(ctx, nil, in.Notes), nil })
 		}
-		findings := slices.DeleteFunc(backend(ctx).Why(ctx, names), func(f Finding) bool { return f.Note && !in.Notes })
-		if caller(ctx).Role < RoleOperator {
-			for i := range findings {
-				findings[i].Output = nil
-			}
+		nodes, err := selectNodes(backend(ctx).View(), "", in.Names)
+		if err != nil {
+			return nil, err
 		}
-		return &body[[]Finding]{findings}, nil
+		names := make([]string, len(nodes))
+		for i, n := range nodes {
+			names[i] = n.Name
+		}
+		return &body[[]Finding]{findingsOf(ctx, names, in.Notes)}, nil
 	})
+}
+
+// findingsOf returns the findings that the caller may see.
+func findingsOf(ctx context.Context, names []string, withNotes bool) []Finding {
+	if !withNotes {
+		ctx = finding.WithoutNotes(ctx)
+	}
+	findings := slices.DeleteFunc(backend(ctx).Why(ctx, names), func(f Finding) bool { return f.Note && !withNotes })
+	if caller(ctx).Role < RoleOperator {
+		for i := range findings {
+			findings[i].Output = nil
+		}
+	}
+	return findings
 }
 
 // Why returns the problems of the selected nodes with their probable causes, the worst problem first. An empty selection means

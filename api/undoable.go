@@ -10,6 +10,8 @@ import (
 const (
 	undoBudget = time.Second // of one request; the next request continues
 	undoAge    = time.Minute // of a result, because leases and boots also affect an undo
+	// undoPatience times the duration of a check is added to the age of its result. A change of all nodes takes seconds.
+	undoPatience = 500
 )
 
 // undoChecks keeps the results of simulated undos until the next change, because the web page asks every two seconds.
@@ -20,7 +22,7 @@ type undoChecks struct {
 }
 
 type undoCheck struct {
-	at       time.Time
+	expires  time.Time
 	accepted bool
 }
 
@@ -34,11 +36,17 @@ func (u *undoChecks) mark(b StateBackend, entries []Entry) {
 		u.results = map[uint64]undoCheck{}
 	}
 	for i, e := range entries {
-		if start.Sub(u.results[e.ID].at) > undoAge && time.Since(start) < undoBudget {
-			u.results[e.ID] = undoCheck{start, accepts(b, inventory.UndoChange{Entry: e.ID})}
+		if start.After(u.results[e.ID].expires) && time.Since(start) < undoBudget {
+			u.results[e.ID] = checkUndo(b, e.ID)
 		}
 		entries[i].Undoable = u.results[e.ID].accepted
 	}
+}
+
+func checkUndo(b StateBackend, entry uint64) undoCheck {
+	start := time.Now()
+	accepted := accepts(b, inventory.UndoChange{Entry: entry})
+	return undoCheck{start.Add(undoAge + undoPatience*time.Since(start)), accepted}
 }
 
 // accepts is a dry run without the description of the changes.

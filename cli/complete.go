@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"io"
 	"maps"
 	"reflect"
@@ -15,6 +16,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
 	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/inventory"
 )
 
 // This file finds the candidates for shell completion. completion.go prints the scripts for the
@@ -251,6 +253,10 @@ func prefixed(prefix string) func([]string, error) ([]string, error) {
 
 // objectNames returns the names of all objects of a type.
 func objectNames(ctx context.Context, c *api.Client, object string) ([]string, error) {
+	if object == "node" {
+		nodes, err := nodeNames(ctx, c)
+		return nodes.Names, err
+	}
 	list, err := listObjects(ctx, c, object)
 	all := reflect.ValueOf(list)
 	names := make([]string, all.Len())
@@ -293,12 +299,22 @@ func listObjects(ctx context.Context, c *api.Client, object string) (any, error)
 
 // tagNames returns the tags of all nodes.
 func tagNames(ctx context.Context, c *api.Client) ([]string, error) {
-	nodes, err := c.Nodes(ctx, "")
-	var tags []string
-	for _, n := range nodes {
-		tags = append(tags, n.Tags...)
+	nodes, err := nodeNames(ctx, c)
+	return nodes.Tags, err
+}
+
+// nodeNames returns the names and the tags of all nodes. An older head can only send the whole nodes.
+func nodeNames(ctx context.Context, c *api.Client) (api.NodeNames, error) {
+	all, err := c.NodeNames(ctx)
+	if !errors.Is(err, inventory.ErrNotFound) {
+		return all, err
 	}
-	return tags, err
+	nodes, err := c.Nodes(ctx, "")
+	for _, n := range nodes {
+		all.Names = append(all.Names, n.Name)
+		all.Tags = append(all.Tags, n.Tags...)
+	}
+	return all, err
 }
 
 // interfaceNames returns the interfaces of the named nodes or group. Without a name interfaceNames

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -64,6 +65,13 @@ func refusef(object, name, format string, args ...any) error {
 
 // Run executes a command line and returns the exit code. Errors are printed on the stderr of root.
 func Run(ctx context.Context, root *cobra.Command, args []string) int {
+	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) { // the library writes each candidate separately
+		out := root.OutOrStdout()
+		buffered := bufio.NewWriterSize(out, 64<<10)
+		root.SetOut(buffered)
+		defer root.SetOut(out)
+		defer buffered.Flush()
+	}
 	cmd, rewritten, err := syntax12.Translate(root, args)
 	if err == nil {
 		root.SetArgs(nonNil(rewritten)) // with nil, the library reads the arguments of the process

@@ -21,7 +21,7 @@ func (c *cluster) setAll(t *testing.T, ago time.Duration, nodes int, fields ...a
 
 // One command has moved all nodes to a group whose disks they refuse.
 func TestCostOfAFindingForEachNode(t *testing.T) {
-	allocations := func(nodes int) float64 {
+	allocations := func(nodes int) (first, repeated float64) {
 		c := newCluster(t)
 		c.change(t, 4*time.Hour, `{"groups": {"spare": {"osimage": "compute"}}}`)
 		c.setAll(t, 3*time.Hour, nodes, "group", "spare")
@@ -38,14 +38,26 @@ func TestCostOfAFindingForEachNode(t *testing.T) {
 			}
 		}
 		c.do(t, time.Minute, reports)
-		f.Inventory = c.View()
-		return testing.AllocsPerRun(1, func() {
+		explain := func() {
+			f.Inventory = c.View()
 			if found := Explain(f); len(found) != nodes || found[0].Change == nil {
 				t.Fatalf("%d nodes have the findings %+v", nodes, found)
 			}
+		}
+		changes := 0
+		first = testing.AllocsPerRun(1, func() {
+			changes++
+			c.change(t, 0, fmt.Sprintf(`{"groups": {"spare": {"comment": "%d"}}}`, changes))
+			explain()
 		})
+		return first, testing.AllocsPerRun(1, explain)
 	}
-	if ratio := allocations(100) / allocations(10); ratio > 12 {
+	few, _ := allocations(10)
+	many, repeated := allocations(100)
+	if ratio := many / few; ratio > 12 {
 		t.Errorf("ten times the nodes need %.1f times the allocations", ratio)
+	}
+	if repeated > many/2 {
+		t.Errorf("%.0f allocations after a change, and %.0f without: the log is searched again", many, repeated)
 	}
 }

@@ -3671,6 +3671,26 @@ components:
         - threads
         - memory_mib
       type: object
+    NodeNames:
+      additionalProperties: false
+      properties:
+        names:
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        tags:
+          description: each tag that a node has
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - names
+        - tags
+      type: object
     NodeOverview:
       additionalProperties: false
       properties:
@@ -8957,6 +8977,26 @@ paths:
       summary: Old form of `PATCH /v1/networks/{name}`
       tags:
         - networks
+  /v1/node-names:
+    get:
+      description: "Role: reader"
+      operationId: get-node-names
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/NodeNames"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: List only the names and the tags of all nodes
+      tags:
+        - node-names
   /v1/nodes:
     get:
       description: "Role: reader"

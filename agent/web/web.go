@@ -140,7 +140,7 @@ func (p *Page) Caller(r *http.Request) (c api.Caller, ok bool) {
 		return c, false
 	}
 	from, _, _ := net.SplitHostPort(r.RemoteAddr)
-	c = api.Caller{Name: "web page", From: from}
+	c = api.Caller{Name: "web page", From: from, IsWebPage: true}
 	_, err = p.check(sent.Value)
 	_, permitted := p.reads.Handler(r)
 	switch {

@@ -102,6 +102,9 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 	})
 	parts.Wait()
 	f.Cluster.Findings = slices.Concat(finding.OfCluster(f.Cluster.Findings, f.Cluster.Warnings), conflicts)
+	if !finding.WantsNotes(ctx) {
+		return diagnosis.Explain(f)
+	}
 	return append(diagnosis.Explain(f), diagnosis.Notes(f)...)
 }
 

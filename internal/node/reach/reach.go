@@ -28,6 +28,8 @@ type Log struct {
 	edits    map[*inventory.Change][]Edit
 	indexes  map[*inventory.Entry]index
 	deadline time.Time
+
+	hasSearched bool
 }
 
 // NewLog returns the Log of an inventory.
@@ -52,6 +54,19 @@ func (q Query) names(field string) bool { return slices.Contains(q.Fields, field
 // Reached returns the edits that have led from the good settings to the bad settings, the oldest first.
 func (l *Log) Reached(q Query) []Edit {
 	period, later := l.entries(q)
+	key := l.keyOf(q, period, later)
+	if edits, isKnown := answers.get(l.inv, key); isKnown {
+		return edits
+	}
+	edits := l.search(q, period, later)
+	if !l.hasSearched || time.Now().Before(l.deadline) { // otherwise the next request has more time for this query
+		answers.put(l.inv, key, edits)
+	}
+	l.hasSearched = true
+	return edits
+}
+
+func (l *Log) search(q Query, period, later []*inventory.Entry) []Edit {
 	ofOtherNodes := func(e *inventory.Entry) []int { return l.indexOf(e).ofOtherNodes(q.Node.ID) }
 	rest := func(e *inventory.Entry) []int { return l.indexOf(e).rest(q.Node.ID) }
 	bad := q.resultIn(without(l.inv, l.editsIn(later, rest)))

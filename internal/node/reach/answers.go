@@ -1,0 +1,56 @@
+package reach
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/inventory"
+)
+
+// answers keeps the results of queries until the log changes. The web page repeats its queries as long as a node has a problem,
+// and one search can take seconds.
+var answers knownAnswers
+
+// maxAnswers limits the memory: a looping node has a new query after each boot.
+const maxAnswers = 1000
+
+type knownAnswers struct {
+	mu    sync.Mutex
+	log   inventory.Revision
+	edits map[queryKey][]Edit
+}
+
+// queryKey has everything on which a result depends, apart from the log.
+type queryKey struct {
+	node          *inventory.Node
+	period, later int    // numbers of entries
+	rest          string // of the query, and the times of the node's boots
+}
+
+func (l *Log) keyOf(q Query, period, later []*inventory.Entry) queryKey {
+	rest := fmt.Sprintf("%q %q %t %t %t", q.Fields, q.Paths, q.Paths == nil, q.OnlyNamed, q.Good.IsZero())
+	for _, b := range boothistory.Boots(nodestate.StatusOf(l.inv, q.Node)) {
+		rest += fmt.Sprint(" ", nodestate.Configured(b).UnixNano())
+	}
+	return queryKey{q.Node, len(period), len(later), rest}
+}
+
+func (a *knownAnswers) get(inv *inventory.Inventory, key queryKey) (edits []Edit, isKnown bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	edits, isKnown = a.edits[key]
+	return slices.Clone(edits), isKnown && a.log == inv.Revision("log")
+}
+
+func (a *knownAnswers) put(inv *inventory.Inventory, key queryKey, edits []Edit) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.log != inv.Revision("log") || len(a.edits) >= maxAnswers {
+		a.log = inv.Revision("log")
+		a.edits = map[queryKey][]Edit{}
+	}
+	a.edits[key] = slices.Clone(edits)
+}
