@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -11,6 +12,10 @@ import (
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
 )
+
+// echoBuffer is the size of both buffers of a raw socket. A ping to a silent node stays in the send buffer for three seconds, while the
+// kernel asks for the MAC address. The default size holds 512 of them, and the socket then also refuses the pings to running nodes.
+const echoBuffer = 8 << 20
 
 // echoFamily describes the pings of IPv4 or IPv6.
 type echoFamily struct {
@@ -28,7 +33,7 @@ var echoFamilies = []echoFamily{
 // echoSocket sends and receives the pings of one family.
 type echoSocket struct {
 	echoFamily
-	conn  *icmp.PacketConn
+	conn  net.PacketConn
 	isRaw bool
 }
 
@@ -54,7 +59,8 @@ func openEchoSockets() (all echoSockets, _ error) {
 // open prefers a raw socket, which needs CAP_NET_RAW. Otherwise the kernel may permit a datagram socket: net.ipv4.ping_group_range
 // applies to both families.
 func (f echoFamily) open() (echoSocket, error) {
-	conn, errRaw := icmp.ListenPacket(f.raw, f.local.String())
+	config := net.ListenConfig{Control: growBuffers}
+	conn, errRaw := config.ListenPacket(context.Background(), f.raw, f.local.String())
 	if errRaw == nil {
 		return echoSocket{f, conn, true}, nil
 	}
@@ -63,6 +69,14 @@ func (f echoFamily) open() (echoSocket, error) {
 		return echoSocket{}, errors.Join(errRaw, err)
 	}
 	return echoSocket{f, conn, false}, nil
+}
+
+// growBuffers exceeds net.core.wmem_max and rmem_max, which needs CAP_NET_ADMIN. Without it, the socket keeps the default sizes.
+func growBuffers(_, _ string, c syscall.RawConn) error {
+	return c.Control(func(fd uintptr) {
+		_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_SNDBUFFORCE, echoBuffer)
+		_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUFFORCE, echoBuffer)
+	})
 }
 
 func (all echoSockets) send(to netip.Addr) error {
