@@ -17,6 +17,7 @@ import (
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -152,6 +153,12 @@ func refusesPort22(consoleLines ...string) func(*Facts) {
 
 func warning(text string) func(*Facts) {
 	return func(f *Facts) { f.Cluster.Warnings = []string{text} }
+}
+
+func lowLimit(f *Facts) {
+	const text = "net.ipv4.neigh.default.gc_thresh3 is 1024, but the 2000 addresses in the networks of the head need 2500"
+	subjects := finding.Subjects{"setting": "net.ipv4.neigh.default.gc_thresh3", "value": "1024", "needed": "2500", "advised": "5000"}
+	f.Cluster.Findings = []finding.Warning{finding.From("h1", finding.KernelLimit.New(text, subjects))}
 }
 
 func power(r api.PowerResult) func(*Facts) {
@@ -313,6 +320,7 @@ var scenes = []scene{
 	{rule: "node-address-conflict", state: api.NodeUp, selected: []string{"node001"}, facts: warning("h1: several machines answer for the address 10.30.0.1 of node 'node001': 52:54:00:00:00:01, 52:54:00:00:00:99")},
 	{rule: "head-address-conflict", state: api.NodeUp, facts: warning("h1: another machine answers for the address 10.30.255.254 of head 'h1': 52:54:00:00:00:99")},
 	{rule: "head-netmask", state: api.NodeUp, facts: warning("head 'h1' has the address 10.30.255.254/8, but network 'cluster' is 10.30.0.0/16. Nodes boot")},
+	{rule: "kernel-limit", state: api.NodeUp, facts: lowLimit},
 	{rule: "router-not-managed", state: api.NodeUp, facts: warning("h1: router on eth0: the IPv6 router fe80::1 advertises without the managed flag")},
 	{rule: "dns-forwarder", state: api.NodeUp, facts: warning("h1: the DNS forwarder 10.30.255.1 does not answer")},
 	{rule: "pool-full", state: api.NodeUp, facts: warning("every address of the DHCP range 10.30.128.1-10.30.128.9 of network 'cluster' is leased: machines that are not in the inventory cannot boot")},

@@ -16,6 +16,7 @@ var wiringRules = []rule{
 	about(finding.HeadAddressConflict, rule{}),
 	about(finding.HeadHasDeviceAddress, rule{}),
 	about(finding.HeadNetmask, rule{}),
+	about(finding.KernelLimit, rule{}),
 	about(finding.RouterNotManaged, rule{}),
 	about(finding.DNSForwarder, rule{}),
 }

@@ -1,6 +1,6 @@
 // Package doctor checks the networks between the heads and the nodes: foreign DHCP servers, DHCP, TFTP, HTTP, the MTU, the delay of the
-// spanning tree, the clocks, netmasks, routes and DNS forwarders of the heads, address conflicts, and the advertisements of IPv6 routers.
-// The asked head requests the tests of all live heads, and explains the results.
+// spanning tree, the clocks, netmasks, routes, kernel limits and DNS forwarders of the heads, address conflicts, and the advertisements of
+// IPv6 routers. The asked head requests the tests of all live heads, and explains the results.
 package doctor
 
 import (
@@ -37,7 +37,7 @@ type Sources interface {
 func New(m *mesh.Mesh, s Sources) *Doctor {
 	d := &Doctor{mesh: m, sources: s, watched: &watched{problems: map[string][]api.Warning{}}}
 	m.ReportStatus(func(h *api.HeadStatus) {
-		h.Findings = append(h.Findings, d.watched.of(testConflict, testRoute, testForwarder)...)
+		h.Findings = append(h.Findings, d.watched.of(testConflict, testRoute, testForwarder, testLimits)...)
 	})
 	return d
 }

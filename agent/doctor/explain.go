@@ -19,6 +19,7 @@ var checks = []struct{ test, title, missing string }{
 	{testNetmask, "netmasks", ""},
 	{testRoute, "routes", ""},
 	{testGateway, "heads as gateways", ""},
+	{testLimits, "limits of the kernel", ""},
 	{testConflict, "address conflicts", ""},
 	{testForwarder, "DNS forwarders", ""},
 	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: check `ip address`, or run `luna network set NETWORK dhcp=yes`"},

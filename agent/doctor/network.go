@@ -53,6 +53,7 @@ const (
 	testGateway   = "gateway"
 	testConflict  = "address-conflict"
 	testForwarder = "dns-forwarder"
+	testLimits    = "kernel-limit"
 
 	testInterface = "interface" // has no problem of its own: see differentMTU
 )
@@ -81,6 +82,10 @@ type result struct {
 	MACs   string       `json:"macs,omitempty"`    // that answer for Addr
 	OfHead bool         `json:"of_head,omitempty"` // Addr belongs to Head
 	Taken  bool         `json:"taken,omitempty"`   // Head has Addr, although it belongs to Holder
+
+	Setting string `json:"setting,omitempty"` // of the kernel of Head
+	Limit   int    `json:"limit,omitempty"`   // value of Setting
+	Needed  int    `json:"needed,omitempty"`  // lowest value for the inventory
 
 	Problem  string `json:"problem,omitempty"`  // empty if the test has passed
 	Answered bool   `json:"answered,omitempty"` // the tested head has answered with an error
@@ -167,7 +172,7 @@ func (d *Doctor) test(ctx context.Context) []result {
 	return all.wait()
 }
 
-// testWiring starts the tests of the addresses, the routes and the name servers of the local head.
+// testWiring starts the tests of the addresses, the limits, the routes and the name servers of the local head.
 func (d *Doctor) testWiring(ctx context.Context, all *results) {
 	inv := d.mesh.Present()
 	self, ok := d.self(inv)
@@ -177,6 +182,9 @@ func (d *Doctor) testWiring(ctx context.Context, all *results) {
 	all.add(netmasks(inv, self)...)
 	all.add(takenByHead(inv, self)...)
 	all.add(gateways(inv, self, "/proc/sys/net")...)
+	low := lowLimits(inv, self, proc)
+	d.record(testLimits, low)
+	all.add(low...)
 	d.record(testRoute, missingRoutes(inv, self))
 	for _, n := range relayedNetworks(inv, self) {
 		all.running.Go(func() { all.add(followRoute(self.Name, n)) })

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"strconv"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/text/finding"
@@ -22,6 +23,12 @@ func (r result) shared() (heading string, _ *finding.Kind, _ finding.Subjects) {
 	case testRoute:
 		subjects := finding.Subjects{"head": r.Head, "network": r.Network, "prefix": r.Prefix.String()}
 		return subjects.Fill(finding.NoRoute.Heading), finding.NoRoute, subjects
+	case testLimits:
+		subjects := finding.Subjects{
+			"head": r.Head, "setting": r.Setting, "value": strconv.Itoa(r.Limit), "needed": strconv.Itoa(r.Needed),
+			"advised": strconv.Itoa(2 * r.Needed),
+		}
+		return subjects.Fill(finding.KernelLimit.Heading), finding.KernelLimit, subjects
 	case testConflict:
 		kind, subjects := r.conflict()
 		return "address conflict at " + addr, kind, subjects.With("address", addr)

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// watchInterval is the time between two tests of the routes and the DNS forwarders.
+	// watchInterval is the time between two tests of the routes, the limits and the DNS forwarders.
 	watchInterval = 10 * time.Second
 	// askInterval is the time between two requests for the addresses of the head, while nobody has answered.
 	askInterval = time.Minute
@@ -52,6 +52,7 @@ func (d *Doctor) Run(ctx context.Context) error {
 		inv := d.mesh.Present()
 		if self, ok := d.self(inv); ok {
 			d.record(testRoute, missingRoutes(inv, self))
+			d.record(testLimits, lowLimits(inv, self, proc))
 			if time.Since(asked) > askInterval || d.watched.of(testConflict) != nil {
 				asked = time.Now()
 				d.record(testConflict, conflicts(ctx, inv, self, func(*inventory.Network) map[netip.Addr]holder { return nil }))

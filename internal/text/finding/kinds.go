@@ -177,6 +177,15 @@ var (
 			Try("luna network set {network} network=ADDRESS/LENGTH --dry-run", "if the head is right: show what a correction of the network changes"),
 		},
 	})
+	KernelLimit = define(Kind{
+		Code: "kernel-limit", isOfHead: true,
+		Heading: "head {head} has no room for all its neighbours",
+		Cause:   "{setting} is {value} on head {head}, but the inventory needs {needed}. While the table of neighbours is full, the kernel drops the packets to further machines",
+		Remedies: []Advice{
+			Try("sysctl -w {setting}={advised}", "on head {head}: raise the limit, with room to grow"),
+			Try("grep -rs gc_thresh /etc/sysctl.conf /etc/sysctl.d /etc/tuned", "on head {head}: find a lower value of the site, and keep the new one in /etc/sysctl.d"),
+		},
+	})
 	RouterNotManaged = define(Kind{
 		Code:    "router-not-managed",
 		Heading: "the IPv6 router does not set the managed flag",
