@@ -57,6 +57,7 @@ ifeq ($(DESTDIR),)
 	@# A machine without systemd can run `luna agent` directly.
 	-! command -v systemd-sysusers >/dev/null || systemd-sysusers $(LIB)/sysusers.d/luna.conf
 	-! command -v systemd-tmpfiles >/dev/null || systemd-tmpfiles --create $(LIB)/tmpfiles.d/luna.conf
+	$(LIB)/luna/raise-limits
 	[ ! -d /run/systemd/system ] || systemctl daemon-reload
 	@echo "luna: a head also needs iPXE, rsync, ssh, xz and lz4. Start the agent: systemctl enable --now luna (without systemd: luna agent)"
 	@echo "luna: a running agent keeps its version until: systemctl restart luna"
@@ -86,10 +87,10 @@ install-client:
 	install -D -m 644 LICENSE $(SHARE)/doc/luna-client/copyright
 
 install-head:
-	install -D -t $(LIB)/luna $(BIN)/luna-install $(BIN)/luna-install-a*64
+	install -D -t $(LIB)/luna $(BIN)/luna-install $(BIN)/luna-install-a*64 packaging/raise-limits
 	install -D packaging/selinux/module.sh $(LIB)/luna/luna-selinux
 	install -D -m 644 -t $(LIB)/systemd/system packaging/systemd/luna.service
-	sed -i 's,=/usr/bin/luna ,=$(PREFIX)/bin/luna ,' $(LIB)/systemd/system/luna.service
+	sed -i 's,=/usr/bin/luna ,=$(PREFIX)/bin/luna ,; s, /usr/lib/luna/, $(PREFIX)/lib/luna/,' $(LIB)/systemd/system/luna.service
 	@# The services of Luna 1.2, for playbooks that start or reload them. Links in the package need no `systemctl enable`.
 	ln -sf luna.service $(LIB)/systemd/system/lweb.service
 	ln -sf luna.service $(LIB)/systemd/system/ltorrent.service
