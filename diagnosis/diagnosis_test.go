@@ -16,8 +16,8 @@ import (
 	"github.com/clustervision/luna/internal/golden"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
