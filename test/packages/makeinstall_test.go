@@ -19,13 +19,16 @@ func TestMakeInstall(t *testing.T) {
 			must(t, err)
 			c, err := host.Boot(t.Context(), labtest.HeadTree(t), root, tools)
 			must(t, err)
-			head{c, t}.run("sh", "-exc", `install -D /dev/null "$3/share/man/man1/other.1"
-				for round in 1 2; do "$1/make" -s -C "$2" --assume-old build install PREFIX="$3"; done
-				ls "$3/share/man/man1/other.1" "$3/share/man/man1/luna.1.gz"
+			h := head{c, t}
+			h.expectRaise("the installation", func() {
+				h.run("sh", "-exc", `install -D /dev/null "$3/share/man/man1/other.1"
+					for round in 1 2; do "$1/make" -s -C "$2" --assume-old build install PREFIX="$3"; done`, "sh", tools, root, prefix)
+			})
+			h.expectRaise("the start", func() { h.run("systemctl", "enable", "--now", "luna") })
+			h.run("sh", "-exc", `ls "$1/share/man/man1/other.1" "$1/share/man/man1/luna.1.gz"
 				test -x "$(sed -n 's/^#*installer: //p' /etc/luna/agent.yaml)"
-				systemctl enable --now luna
-				"$3/bin/luna" cluster init --frontend_address 10.30.255.254 --user luna
-				id luna`, "sh", tools, root, prefix)
+				"$1/bin/luna" cluster init --frontend_address 10.30.255.254 --user luna
+				id luna`, "sh", prefix)
 		})
 	}
 }

@@ -177,7 +177,7 @@ func service(t *testing.T, h head) {
 	if now := h.unit("MainPID"); now != pid {
 		t.Errorf("after the reload, the process is %s, not %s", now, pid)
 	}
-	h.run("systemctl", "restart", "lweb")
+	h.expectRaise("a restart", func() { h.run("systemctl", "restart", "lweb") })
 	if state := h.output("systemctl", "is-enabled", "-l", "lweb"); strings.Count(state, "\n") == 0 {
 		t.Errorf("is-enabled prints one line for lweb, so Ansible would enable the service in each run: %q", state)
 	}
@@ -282,7 +282,7 @@ func upgrade(t *testing.T, h head, debs []string) {
 
 	// A disabled service must stay disabled and stopped.
 	h.run("systemctl", "disable", "--now", "luna")
-	h.dpkg(append([]string{"--install"}, debs...)...)
+	h.expectRaise("a reinstallation", func() { h.dpkg(append([]string{"--install"}, debs...)...) })
 	if state := h.unit("UnitFileState"); state != "disabled" {
 		t.Errorf("the unit was disabled and is %s", state)
 	}

@@ -52,7 +52,7 @@ func rpms(t *testing.T, dist string) {
 	for path, mode := range map[string]os.FileMode{
 		"usr/bin/luna": 0o755, "usr/lib/luna/luna-install": 0o755, "usr/lib/luna/luna-install-arm64": 0o755, "usr/lib/luna/luna-selinux": 0o755, "etc/luna": 0o755 | os.ModeDir,
 		"usr/lib/luna/clustershell-groups": 0o755, "etc/clustershell/groups.conf.d/luna-client.conf": 0o644,
-		"usr/lib/luna/slurm-suspend": 0o755, "usr/lib/luna/slurm-resume": 0o755,
+		"usr/lib/luna/slurm-suspend": 0o755, "usr/lib/luna/slurm-resume": 0o755, "usr/lib/luna/raise-limits": 0o755,
 		"usr/lib/luna/slurm-reboot": 0o755, "usr/lib/systemd/system/luna-slurm-reboot.socket": 0o644,
 		"etc/luna/agent.yaml": 0o644, "usr/lib/systemd/system/luna.service": 0o644, "usr/lib/tmpfiles.d/luna.conf": 0o644, "usr/lib/sysusers.d/luna.conf": 0o644,
 		"usr/share/man/man1/luna.1.gz": 0o644, "usr/share/zsh/site-functions/_luna": 0o644,
@@ -94,7 +94,8 @@ func scriptlets(t *testing.T, dist string) {
 		return []string{filepath.Join(dist, "luna-client-"+version+"-1."+arch+".rpm"), filepath.Join(dist, "luna-"+version+"-1."+arch+".rpm")}
 	}
 
-	h.run(append([]string{"rpm", "-i", "--nodeps"}, rpm("2.0.0")...)...)
+	// A plugin of Debian's rpm would hide the limits from the scriptlet, in a new network namespace.
+	h.expectRaise("the installation", func() { h.run(append([]string{"rpm", "-i", "--nodeps", "--noplugins"}, rpm("2.0.0")...)...) })
 	if state, file := h.unit("ActiveState"), h.unit("UnitFileState"); state != "inactive" || file != "disabled" {
 		t.Errorf("after the installation, the agent is %s and %s", state, file)
 	}

@@ -65,6 +65,7 @@ share volume /var/lib/luna
 share "$3" /usr/local/go
 share "$4" /root/go/pkg/mod
 share "$5" /root/.cache/go-build
+install -D /dev/null root/etc/luna/keep-limits # the installation runs in the network of the machine
 mount -t proc proc root/proc
 mount -t sysfs -o ro sysfs root/sys
 mount -t devpts devpts root/dev/pts
