@@ -27,6 +27,8 @@
 // read. The second key is the BLAKE3 hash of the chunk: it finds frames after a copy of the tree, and within a changed large
 // file. An index is only a cache. It has checksums of itself and of each frame, and is valid only for the program that wrote it.
 //
+// The compressed root has the same kind of index, with the hash of each block as its only key (blocks.go).
+//
 // A head with a similar artifact builds a new artifact from parts (parts.go). Parts do not depend on the format of an
 // artifact.
 //

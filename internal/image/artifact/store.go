@@ -225,6 +225,7 @@ func (s *Store) Remove(sum string) error {
 		return nil
 	}
 	s.indexes.prune()
+	blockIndexes(s).prune()
 	NotesOf(s).files.prune()
 	if err = errors.Join(err, SyncDir(s.dir)); err != nil {
 		return fmt.Errorf("remove an artifact: %w", err)
