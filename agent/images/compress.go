@@ -82,16 +82,9 @@ func (p *packer) convert(ctx context.Context, root inventory.Artifact) (sum stri
 		return "", err
 	}
 	defer from.Close()
-	draft, err := p.store.Create()
-	if err != nil {
-		return "", err
-	}
-	defer p.store.Discard(draft) //nolint:errcheck // does nothing after Commit; before it, the first error counts
 	in := &meteredReader{r: from, total: root.Size, report: func(done, total int64) {
 		p.progress(api.JobEvent{Phase: "compress", Done: done, Total: total})
 	}}
-	if err := squashfs.Convert(ctx, in, draft, initrd.HasOption(p.osimage.Path, p.kernel, "CONFIG_SQUASHFS_ZSTD")); err != nil {
-		return "", err
-	}
-	return p.store.Commit(ctx, draft)
+	withZstd := initrd.HasOption(p.osimage.Path, p.kernel, "CONFIG_SQUASHFS_ZSTD")
+	return squashfs.Store(ctx, in, p.store, p.osimage.Name, withZstd)
 }

@@ -2,6 +2,7 @@ package images
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -54,6 +55,38 @@ func TestPackCompressed(t *testing.T) {
 	}
 	if got := pack(); got.ID != first.ID {
 		t.Errorf("with an earlier version: %+v", got)
+	}
+}
+
+// Package squashfs tests the cache itself.
+func TestIncrementalCompressedRoot(t *testing.T) {
+	for name, option := range map[string]func(p *packer, first *inventory.ImageVersion){
+		"no option": func(*packer, *inventory.ImageVersion) {},
+		"--rebuild": func(p *packer, _ *inventory.ImageVersion) { p.rebuild = true },
+		"--image":   func(p *packer, first *inventory.ImageVersion) { p.oldBoot = first },
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := packerWithSquashfs(t)
+			imagetest.Write(t, p.osimage.Path, map[string]string{"large": strings.Repeat("line\n", 100_000)})
+			first, err := p.pack(t.Context())
+			imagetest.Must(t, err)
+			cache := filepath.Dir(p.store.Path(first.CompressedRoot.SHA256)) + ".index"
+			if indexes := imagetest.List(t, cache+"/blocks"); len(indexes) != 1 {
+				t.Fatalf("the first build leaves the indexes %v", indexes)
+			}
+			imagetest.Write(t, p.osimage.Path, map[string]string{"new": "file"})
+			p.earlier = []*inventory.ImageVersion{&first}
+			option(p, &first)
+			incremental, err := p.pack(t.Context())
+			imagetest.Must(t, err)
+			imagetest.Must(t, os.RemoveAll(cache))
+			complete, err := p.pack(t.Context())
+			imagetest.Must(t, err)
+			got, want := incremental.CompressedRoot.SHA256, complete.CompressedRoot.SHA256
+			if got != want || got == first.CompressedRoot.SHA256 {
+				t.Errorf("got %s, want %s; the first build has %s", got, want, first.CompressedRoot.SHA256)
+			}
+		})
 	}
 }
 

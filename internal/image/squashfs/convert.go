@@ -58,9 +58,13 @@ func Convert(ctx context.Context, tarZst io.Reader, w io.WriterAt, withZstd bool
 	if err != nil {
 		return err
 	}
+	return convert(ctx, tarZst, w, z, &artifact.Blocks{})
+}
+
+func convert(ctx context.Context, tarZst io.Reader, w io.WriterAt, z compressor, cache *artifact.Blocks) error {
 	out := &output{w: w, at: superblockSize}
-	c := &converter{data: newDataWriter(ctx, out, z), tables: newTables(z), byPath: map[string]*inode{}}
-	err = artifact.Walk(tarZst, c.add)
+	c := &converter{data: newDataWriter(ctx, out, z, cache), tables: newTables(z), byPath: map[string]*inode{}}
+	err := artifact.Walk(tarZst, c.add)
 	if failed := c.data.close(); failed != nil {
 		return failed
 	} else if err != nil {

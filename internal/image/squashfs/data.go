@@ -10,6 +10,8 @@ import (
 
 	"github.com/klauspost/compress/zlib"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/clustervision/luna/internal/image/artifact"
 )
 
 // A larger block compresses better, but the kernel decompresses a whole block to read one page.
@@ -21,6 +23,7 @@ const (
 // compressor compresses blocks. It is safe for concurrent use.
 type compressor struct {
 	id       uint16 // in the superblock
+	method   string // has all settings, so that a cache has no blocks of other settings
 	compress func([]byte) []byte
 }
 
@@ -28,11 +31,13 @@ func newCompressor(withZstd bool) (compressor, error) {
 	const idZlib, idZstd = 1, 6
 	if withZstd {
 		// The kernel has memory for a window of one block. The hash of the artifact replaces the checksums.
-		z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBetterCompression), zstd.WithWindowSize(blockSize), zstd.WithEncoderCRC(false))
-		return compressor{idZstd, func(b []byte) []byte { return z.EncodeAll(b, make([]byte, 0, len(b))) }}, err
+		const level, window, withCRC = zstd.SpeedBetterCompression, blockSize, false
+		z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(level), zstd.WithWindowSize(window), zstd.WithEncoderCRC(withCRC))
+		method := fmt.Sprintln("zstd", level, window, withCRC)
+		return compressor{idZstd, method, func(b []byte) []byte { return z.EncodeAll(b, make([]byte, 0, len(b))) }}, err
 	}
 	writers := sync.Pool{New: func() any { return zlib.NewWriter(nil) }}
-	return compressor{idZlib, func(b []byte) []byte {
+	return compressor{idZlib, "zlib with its default level", func(b []byte) []byte {
 		var out bytes.Buffer
 		z := writers.Get().(*zlib.Writer)
 		defer writers.Put(z)
@@ -43,12 +48,20 @@ func newCompressor(withZstd bool) (compressor, error) {
 	}}, nil
 }
 
-// pack returns the stored form of a block, and its length. An incompressible block has the bit raw in its length.
-func (z compressor) pack(b []byte, raw uint32) ([]byte, uint32) {
+// pack returns the stored form of a block, which is the block itself if it is incompressible.
+func (z compressor) pack(b []byte) []byte {
 	if packed := z.compress(b); len(packed) < len(b) {
-		return packed, uint32(len(packed))
+		return packed
 	}
-	return b, uint32(len(b)) | raw
+	return b
+}
+
+// storedLength returns the length of the stored form of a block. An incompressible block has the bit raw in its length.
+func storedLength(plain, stored []byte, raw uint32) uint32 {
+	if len(stored) < len(plain) {
+		return uint32(len(stored))
+	}
+	return uint32(len(stored)) | raw
 }
 
 // output appends to a file, and keeps the first error.
@@ -83,8 +96,8 @@ type fragment struct {
 // block is a part of a file, or a fragment.
 type block struct {
 	file   *content // nil for a fragment
-	data   []byte
-	length uint32
+	plain  []byte
+	stored artifact.Block
 	packed sync.WaitGroup
 }
 
@@ -93,14 +106,16 @@ type dataWriter struct {
 	ctx       context.Context //nolint:containedctx // the writer lives for one call of Convert
 	out       *output
 	z         compressor
+	cache     *artifact.Blocks
 	queue     []*block // not written yet
 	small     []byte   // the next fragment
 	count     uint32   // of the fragments before small
 	fragments []fragment
 }
 
-func newDataWriter(ctx context.Context, out *output, z compressor) *dataWriter {
-	return &dataWriter{ctx: ctx, out: out, z: z}
+func newDataWriter(ctx context.Context, out *output, z compressor, cache *artifact.Blocks) *dataWriter {
+	cache.Skip(out.at)
+	return &dataWriter{ctx: ctx, out: out, z: z, cache: cache}
 }
 
 // add writes the content of a file.
@@ -112,7 +127,7 @@ func (d *dataWriter) add(file *content, r io.Reader, size int64) error {
 			return fmt.Errorf("read the artifact: %w", err)
 		}
 		if size >= blockSize {
-			d.enqueue(&block{file: file, data: data})
+			d.enqueue(&block{file: file, plain: data})
 		} else {
 			if len(d.small)+len(data) > blockSize {
 				d.endFragment()
@@ -129,14 +144,13 @@ func (d *dataWriter) add(file *content, r io.Reader, size int64) error {
 
 func (d *dataWriter) endFragment() {
 	if len(d.small) > 0 {
-		d.enqueue(&block{data: d.small})
+		d.enqueue(&block{plain: d.small})
 		d.small, d.count = make([]byte, 0, blockSize), d.count+1
 	}
 }
 
 func (d *dataWriter) enqueue(b *block) {
-	const raw = 1 << 24
-	b.packed.Go(func() { b.data, b.length = d.z.pack(b.data, raw) })
+	b.packed.Go(func() { b.stored = d.cache.Encode(b.plain, d.z.method, d.z.pack) })
 	d.queue = append(d.queue, b)
 	d.drain(4 * runtime.GOMAXPROCS(0))
 }
@@ -146,13 +160,24 @@ func (d *dataWriter) drain(length int) {
 	for ; len(d.queue) > length; d.queue = d.queue[1:] {
 		b := d.queue[0]
 		b.packed.Wait()
-		start := d.out.write(b.data)
-		if b.file == nil {
-			d.fragments = append(d.fragments, fragment{Start: start, Length: b.length})
-		} else if b.file.lengths = append(b.file.lengths, b.length); len(b.file.lengths) == 1 {
-			b.file.start = start
-		}
+		d.write(b)
 	}
+}
+
+// write writes a packed block, and records its place.
+func (d *dataWriter) write(b *block) {
+	const raw = 1 << 24
+	start := d.out.write(b.stored.Data)
+	length := storedLength(b.plain, b.stored.Data, raw)
+	d.cache.Append(b.stored)
+	if b.file == nil {
+		d.fragments = append(d.fragments, fragment{Start: start, Length: length})
+		return
+	}
+	if len(b.file.lengths) == 0 {
+		b.file.start = start
+	}
+	b.file.lengths = append(b.file.lengths, length)
 }
 
 func (d *dataWriter) err() error {

@@ -6,6 +6,12 @@
 // both artifacts of a version have the same files, and the same tree gives the same bytes on every head. With mksquashfs,
 // each head would need the program, and the bytes would depend on its version.
 //
+// # Small changes
+//
+// Each block of a file is compressed alone, and so is each fragment with several small files. A fragment ends before the first
+// file that does not fit, so the fragments after a change soon have the same files as before. [Store] therefore finds nearly all
+// blocks in the earlier files of a store, through [artifact.Blocks]. It still reads the whole tar, and builds all tables again.
+//
 // # The supplement
 //
 // A list in JSON follows the file system. The list has two kinds of files, which [Mount] completes in the overlay:

@@ -72,7 +72,9 @@ func (t *table) add(values ...any) {
 
 func (t *table) endBlock(size int) {
 	const raw = 1 << 15
-	data, length := t.z.pack(t.pending[:size], raw)
+	plain := t.pending[:size]
+	data := t.z.pack(plain)
+	length := storedLength(plain, data, raw)
 	t.starts = append(t.starts, uint64(len(t.packed)))
 	t.packed = append(littleEndian.AppendUint16(t.packed, uint16(length)), data...)
 	t.pending = t.pending[size:]
