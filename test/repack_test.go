@@ -17,18 +17,32 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// repackCases are the packs of a round. The limit is for the CPU time, relative to cpio and pigz. The ratio of the first pack
+// repackCase is a pack after a change. The limit is for the CPU time, relative to cpio and pigz. The ratio of a first pack
 // depends too much on the processor for a limit.
-var repackCases = []struct {
+type repackCase struct {
 	name, change string
 	limit        float64
 	grows        bool // the tree becomes much larger, so cpio and pigz run again
-}{
+}
+
+const installHtop = "apt-get update; apt-get install -y htop; apt-get clean; rm -r /var/lib/apt/lists/*"
+
+// repackCases are the packs of a round.
+var repackCases = []repackCase{
 	{"first", "true", math.Inf(1), true},
 	{"file", "echo hello >>/etc/motd", 0.15, false},
-	{"package", "apt-get update; apt-get install -y htop; apt-get clean; rm -r /var/lib/apt/lists/*", 0.25, false},
+	{"package", installHtop, 0.25, false},
 	{"lists", "apt-get update; apt-get install -y tmux", 0.25, true},
 }
+
+// compressedCases are the packs of a round with root=compressed.
+var compressedCases = []repackCase{
+	{"first", "true", math.Inf(1), true},
+	{"package", installHtop, 0.35, false},
+}
+
+// developmentPackages enlarge the Debian 13 recipe to about 1.5 GB.
+var developmentPackages = []string{"build-essential", "cmake", "gfortran", "libboost-dev", "libopenmpi-dev", "python3-scipy"}
 
 // BenchmarkRepack runs luna osimage pack for the Debian 13 recipe on one of three heads, and compares it with cpio and pigz.
 // LUNA_BENCH_TREE selects another Debian tree.
@@ -38,23 +52,65 @@ func BenchmarkRepack(b *testing.B) {
 	if tree == "" {
 		tree = labtest.FirstImageOf(b, recipesPage, "trixie")
 	}
-	figures := map[string][]float64{}
-	note := func(unit string, value float64) { figures[unit] = append(figures[unit], value) }
+	figures := packFigures{}
 	for round := 0; b.Loop(); round++ {
-		costs := packRound(b, fmt.Sprint("repack", round), labtest.CopyTree(b, tree))
-		for name, cost := range costs {
-			note(name+"-s", cost.seconds)
-			note(name+"-cpu-s", cost.cpu)
-			note(name+"-cpu-ratio", cost.cpu/cost.peerCPU)
-			note(name+"-pigz-cpu-s", cost.peerCPU)
-		}
-		note("bytes-ratio", costs["file"].bytes/costs["first"].bytes)
+		costs := packRound(b, fmt.Sprint("repack", round), labtest.CopyTree(b, tree), repackCases)
+		figures.noteCosts(costs)
+		figures.note("bytes-ratio", costs["file"].bytes/costs["first"].bytes)
 	}
-	limits := map[string]float64{"bytes-ratio": maxBytes}
-	for _, c := range repackCases {
+	limits := cpuLimits(repackCases)
+	limits["bytes-ratio"] = maxBytes
+	figures.report(b, limits)
+}
+
+// BenchmarkRepackCompressed is like BenchmarkRepack, for a large image whose group has root=compressed.
+func BenchmarkRepackCompressed(b *testing.B) {
+	tree := os.Getenv("LUNA_BENCH_TREE")
+	if tree == "" {
+		tree = labtest.Recipe{Suite: "trixie", Packages: developmentPackages}.Tree(b, recipesPage)
+	}
+	b.Log(imagetest.Run(b, "sh", "-ec", `printf "%s bytes in %s files" $(du -sb "$0" | cut -f1) $(find "$0" -type f | wc -l)`, tree))
+	addNetwork := []string{"network", "add", "cluster", "-N", "10.30.0.0/16"}
+	addGroup := []string{"group", "add", "compute", "osimage=compute", "BOOTIF=cluster", "root=compressed"}
+	figures := packFigures{}
+	for round := 0; b.Loop(); round++ {
+		costs := packRound(b, fmt.Sprint("squash", round), labtest.CopyTree(b, tree), compressedCases, addNetwork, addGroup)
+		for name, cost := range costs {
+			if !strings.Contains(cost.output, "building the compressed root") {
+				b.Fatalf("%s has no new compressed root:\n%s", name, cost.output)
+			}
+		}
+		figures.noteCosts(costs)
+	}
+	figures.report(b, cpuLimits(compressedCases))
+}
+
+// cpuLimits returns the limits of the cases by their unit.
+func cpuLimits(cases []repackCase) map[string]float64 {
+	limits := map[string]float64{}
+	for _, c := range cases {
 		limits[c.name+"-cpu-ratio"] = c.limit
 	}
-	for unit, values := range figures {
+	return limits
+}
+
+// packFigures has the values of all rounds by their unit.
+type packFigures map[string][]float64
+
+func (f packFigures) note(unit string, value float64) { f[unit] = append(f[unit], value) }
+
+func (f packFigures) noteCosts(costs map[string]packCost) {
+	for name, cost := range costs {
+		f.note(name+"-s", cost.seconds)
+		f.note(name+"-cpu-s", cost.cpu)
+		f.note(name+"-cpu-ratio", cost.cpu/cost.peerCPU)
+		f.note(name+"-pigz-cpu-s", cost.peerCPU)
+	}
+}
+
+// report reports the medians, and compares them with the limits.
+func (f packFigures) report(b *testing.B, limits map[string]float64) {
+	for unit, values := range f {
 		middle := slices.Sorted(slices.Values(values))[len(values)/2]
 		b.ReportMetric(middle, unit)
 		if limit, limited := limits[unit]; limited && middle > limit {
@@ -64,10 +120,13 @@ func BenchmarkRepack(b *testing.B) {
 }
 
 // packCost has the duration, the CPU seconds of Luna and of cpio with pigz, and the bytes at the other head that receives most.
-type packCost struct{ seconds, cpu, peerCPU, bytes float64 }
+type packCost struct {
+	seconds, cpu, peerCPU, bytes float64
+	output                       string // of the command
+}
 
-// packRound runs repackCases in a new cluster.
-func packRound(b *testing.B, name, tree string) map[string]packCost {
+// packRound runs the cases in a new cluster, after the luna commands in setup.
+func packRound(b *testing.B, name, tree string, cases []repackCase, setup ...[]string) map[string]packCost {
 	ctx := b.Context()
 	bin, err := site.Bin()
 	imagetest.Must(b, err)
@@ -83,9 +142,13 @@ func packRound(b *testing.B, name, tree string) map[string]packCost {
 	h := s.Heads[0]
 	_, err = h.Luna(ctx, "osimage", "add", "compute", "-p", tree)
 	imagetest.Must(b, err)
+	for _, command := range setup {
+		_, err = h.Luna(ctx, command...)
+		imagetest.Must(b, err)
+	}
 	costs := map[string]packCost{}
 	var peer packCost
-	for _, c := range repackCases {
+	for _, c := range cases {
 		imagetest.Run(b, "chroot", tree, "sh", "-ec", c.change)
 		if c.grows {
 			const script = `cd "$0"; find . -xdev | cpio -o -H newc --quiet | pigz >../tree.gz`
@@ -93,7 +156,7 @@ func packRound(b *testing.B, name, tree string) map[string]packCost {
 		}
 		cost := measurePack(b, s)
 		cost.peerCPU = peer.cpu
-		b.Logf("%s: %+v", c.name, cost)
+		b.Logf("%s: %.1f s, CPU time %.1f s, cpio and pigz %.1f s, %.0f bytes to another head", c.name, cost.seconds, cost.cpu, cost.peerCPU, cost.bytes)
 		costs[c.name] = cost
 	}
 	return costs
@@ -117,10 +180,12 @@ func measurePack(b *testing.B, s *site.Site) packCost {
 
 func commandCost(b *testing.B, cmd *exec.Cmd) packCost {
 	start := time.Now()
-	if out, err := cmd.CombinedOutput(); err != nil {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
 		b.Fatalf("%s: %v\n%s", cmd, err, out)
 	}
-	return packCost{seconds: time.Since(start).Seconds(), cpu: (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()}
+	cpu := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	return packCost{seconds: time.Since(start).Seconds(), cpu: cpu.Seconds(), output: string(out)}
 }
 
 // cpuWithChildren returns the CPU seconds of an agent and of its finished children.
