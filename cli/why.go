@@ -72,6 +72,11 @@ func surveyNodes(ctx context.Context, s *session) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	head := s.within(surveyTimeout)
+	states, err := head.BriefStates(ctx, s.name)
+	mayRun := func(state api.NodeState) bool { return nodestate.MayRun(state) }
+	if err != nil || !slices.ContainsFunc(states, mayRun) { // a deployment costs the head a look at the whole group
+		return
+	}
 	nodes, err := head.Deployments(ctx, s.name, false)
 	if err != nil {
 		return

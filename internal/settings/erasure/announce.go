@@ -1,9 +1,6 @@
 package erasure
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -83,21 +80,3 @@ func differences(was, is outlook) (texts []string) {
 	return texts
 }
 
-// sharedObjects are the types of objects that decide about the boots of many nodes.
-var sharedObjects = []string{"group", "osimage", "version", "netboot"}
-
-// affected returns the nodes whose outlook may differ, including the deleted ones.
-func affected(before, after *inventory.Inventory) []inventory.ID {
-	ids, areFew := after.NodesChangedSince(before)
-	hasChanged := func(object string) bool { return before.Revision(object) != after.Revision(object) }
-	if areFew && !slices.ContainsFunc(sharedObjects, hasChanged) {
-		return ids
-	}
-	all := map[inventory.ID]bool{}
-	for _, inv := range []*inventory.Inventory{before, after} {
-		for n := range inv.Nodes() {
-			all[n.ID] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(all))
-}
