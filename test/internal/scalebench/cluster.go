@@ -98,6 +98,7 @@ func (c *cluster) inventory(ctx context.Context) (*inventory.Inventory, error) {
 		return nil, err
 	}
 	defer f.Close()
+	defer os.Remove(f.Name())
 	file := bufio.NewReader(f)
 	if _, err := file.ReadString('\n'); err != nil { // the header
 		return nil, err
@@ -154,7 +155,7 @@ func (c *cluster) run(ctx context.Context, o commandLine) error {
 	return nil
 }
 
-// cpuTimes returns the CPU time of each agent, by the ID of the process.
+// cpuTimes returns the CPU time of each agent with its finished children, by the ID of the process.
 func (c *cluster) cpuTimes() (map[int]time.Duration, error) {
 	times := map[int]time.Duration{}
 	for _, h := range c.Heads {
@@ -162,9 +163,25 @@ func (c *cluster) cpuTimes() (map[int]time.Duration, error) {
 		if err := unix.ClockGettime(int32(^h.Agent.Pid()<<3|2), &t); err != nil { // see clock_getcpuclockid(3)
 			return nil, fmt.Errorf("CPU time of head %s: %w", h.Name, err)
 		}
-		times[h.Agent.Pid()] = time.Duration(t.Nano())
+		children, err := childTime(h.Agent.Pid())
+		if err != nil {
+			return nil, err
+		}
+		times[h.Agent.Pid()] = time.Duration(t.Nano()) + children
 	}
 	return times, nil
+}
+
+// childTime returns the sum of cutime and cstime: see proc_pid_stat(5).
+func childTime(pid int) (time.Duration, error) {
+	const tick = 10 * time.Millisecond
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		return 0, err
+	}
+	var user, system time.Duration
+	_, err = fmt.Sscan(strings.Join(strings.Fields(string(stat))[15:17], " "), &user, &system)
+	return (user + system) * tick, err
 }
 
 // measure returns the cost of an operation and of the pause after the operation. The memory of the heads is the peak since the

@@ -14,7 +14,7 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// installer sends the requests of a node in its first boot.
+// installer sends the requests of a booting node.
 type installer struct {
 	head        *site.Head
 	node, token string
@@ -22,13 +22,12 @@ type installer struct {
 
 func newInstaller(h *site.Head, inv *inventory.Inventory, n *inventory.Node) installer {
 	cluster, _ := inv.Cluster()
-	token := boot.Token{Kind: boot.CmdlineToken, Node: n.ID, Machine: inv.StoredStatus(n.ID).Machine}
+	token := boot.Token{Kind: boot.CmdlineToken, Node: n.ID, Boots: inv.FinishedBoots(n.ID), Machine: inv.StoredStatus(n.ID).Machine}
 	return installer{h, n.Name, token.String(cluster.Secrets)}
 }
 
 // install fetches the plan, and reports the end of the installation.
 func (i installer) install(ctx context.Context, last boot.Report) error {
-	last.Run = "first"
 	last.Number = 2
 	if err := i.report(ctx, boot.Report{Stage: boot.StageRequest, Version: last.Version, Run: last.Run, Number: 1}); err != nil {
 		return err

@@ -55,9 +55,9 @@ type options struct {
 func main() {
 	var o options
 	flag.StringVar(&o.luna, "luna", "bin/luna", "path of the program luna")
-	flag.StringVar(&o.part, "part", "", "inventory or selections; both by default")
-	flag.StringVar(&o.only, "only", "", "regular expression for the commands of the part selections")
-	flag.IntVar(&o.nodes, "nodes", 0, "nodes of the large cluster, by default 100000 for inventory and 10000 for selections; the small cluster has a tenth")
+	flag.StringVar(&o.part, "part", "", "inventory, selections or booted; all by default")
+	flag.StringVar(&o.only, "only", "", "regular expression for the commands of the part selections, or for the series daily and start of the part booted")
+	flag.IntVar(&o.nodes, "nodes", 0, "nodes of the large cluster, by default 100000 for inventory and 10000 for the other parts; the small cluster has a tenth")
 	flag.IntVar(&o.rounds, "rounds", 7, "repetitions of each operation on one object in the part inventory")
 	flag.Parse()
 	if err := run(o); err != nil {
@@ -87,13 +87,15 @@ func run(o options) error {
 	selections.measure = func(c *cluster) error { return c.measureSelections(ctx, only) }
 	switch o.part {
 	case "":
-		return errors.Join(objects.compare(ctx, bin), selections.compare(ctx, bin))
+		return errors.Join(objects.compare(ctx, bin), selections.compare(ctx, bin), compareWork(ctx, bin, selections.nodes, only))
 	case "inventory":
 		return objects.compare(ctx, bin)
 	case "selections":
 		return selections.compare(ctx, bin)
+	case "booted":
+		return compareWork(ctx, bin, selections.nodes, only)
 	}
-	return fmt.Errorf("there is no part %q: use inventory or selections", o.part)
+	return fmt.Errorf("there is no part %q: use inventory, selections or booted", o.part)
 }
 
 // compare measures a small and a large cluster, prints a table, and returns the missed goals.

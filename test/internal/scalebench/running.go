@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"net/netip"
 	"os"
@@ -76,34 +77,56 @@ var laterChanges = []string{
 	"cluster set vars.domain=example.com",
 }
 
-func (c *cluster) setUpRunning(ctx context.Context) error {
+// server is the hardware of each node.
+var server = plan.Hardware{
+	Arch: "amd64", Model: "Example R100", BIOS: "2.4.1", CPU: "AMD EPYC 9354 32-Core Processor", Sockets: 2, Cores: 64, Threads: 128, MemoryMiB: 515_000,
+	DIMMs: []plan.HardwarePart{{Count: 8, Name: "DDR5 4800 MT/s", Size: 64 << 30, Places: []string{"A1", "A2", "A3", "A4", "B1", "B2", "B3", "B4"}}},
+	Disks: []plan.HardwarePart{{Count: 2, Name: "NVMe", Size: 960e9}},
+	Cards: []plan.HardwarePart{{Count: 2, Name: "15b3:1021", Places: []string{"0000:41:00.0", "0000:41:00.1"}}},
+}
+
+// fleet has the nodes that boot and those that fail, with the inventory from before their first boot.
+type fleet struct {
+	inv       *inventory.Inventory
+	good, bad []*inventory.Node
+}
+
+// addFleet makes the cluster, and boots the good nodes once.
+func (c *cluster) addFleet(ctx context.Context) (f fleet, err error) {
 	for _, step := range []func(context.Context) error{c.Mesh, c.addClient, c.addImage, c.addNodes} {
 		if err := step(ctx); err != nil {
-			return err
+			return f, err
 		}
 	}
-	inv, err := c.inventory(ctx)
+	if f.inv, err = c.inventory(ctx); err != nil {
+		return f, err
+	}
+	for n := range f.inv.Nodes() {
+		if (len(f.good)+len(f.bad)+1)%failureInterval == 0 {
+			f.bad = append(f.bad, n)
+		} else {
+			f.good = append(f.good, n)
+		}
+	}
+	if err := c.install(ctx, f); err != nil {
+		return f, err
+	}
+	if err := c.addMachines(ctx); err != nil {
+		return f, err
+	}
+	return f, c.awaitState(ctx, len(f.good), "up")
+}
+
+func (c *cluster) install(ctx context.Context, f fleet) error {
+	inv, err := c.inventory(ctx) // each boot needs a new token
 	if err != nil {
 		return err
 	}
-	var good, bad []*inventory.Node
-	for n := range inv.Nodes() {
-		if (len(good)+len(bad)+1)%failureInterval == 0 {
-			bad = append(bad, n)
-		} else {
-			good = append(good, n)
-		}
-	}
-	success := boot.Report{Stage: boot.StageSuccess, Hardware: &plan.Hardware{Arch: "amd64", Sockets: 2, Cores: 64}}
-	if err := c.boot(ctx, inv, good, success); err != nil {
-		return err
-	}
-	if err := c.addMachines(ctx); err != nil {
-		return err
-	}
-	if err := c.awaitState(ctx, "up", len(good)); err != nil {
-		return err
-	}
+	return c.boot(ctx, inv, f.good, boot.Report{Stage: boot.StageSuccess, Hardware: &server})
+}
+
+// use changes the settings after the boots, and lets the bad nodes fail.
+func (c *cluster) use(ctx context.Context, f fleet) error {
 	sshIsDue := time.After(time.Minute) // from then on, luna why looks for the cause of the closed ports
 	if err := c.apply(ctx, lists); err != nil {
 		return err
@@ -111,7 +134,7 @@ func (c *cluster) setUpRunning(ctx context.Context) error {
 	if err := c.luna(ctx, laterChanges...); err != nil {
 		return err
 	}
-	if err := c.fail(ctx, inv, bad); err != nil {
+	if err := c.fail(ctx, f.inv, f.bad); err != nil {
 		return err
 	}
 	select {
@@ -134,7 +157,7 @@ func (c *cluster) fail(ctx context.Context, inv *inventory.Inventory, nodes []*i
 	if err := c.boot(ctx, inv, nodes[half:], disks); err != nil {
 		return err
 	}
-	return c.awaitState(ctx, "failed", len(nodes))
+	return c.awaitState(ctx, len(nodes), "failed")
 }
 
 // addMachines adds a host with the addresses of all nodes and BMCs. It answers pings, and refuses everything else at once.
@@ -196,6 +219,7 @@ func (c *cluster) boot(ctx context.Context, inv *inventory.Inventory, nodes []*i
 	image, _ := inv.OSImage("compute")
 	version, _ := inv.BootVersion(image.ID)
 	last.Version = version.ID
+	last.Run = rand.Text()[:16]
 	boots, ctx := errgroup.WithContext(ctx)
 	boots.SetLimit(parallelBoots)
 	for _, n := range nodes {
@@ -204,10 +228,11 @@ func (c *cluster) boot(ctx context.Context, inv *inventory.Inventory, nodes []*i
 	return boots.Wait()
 }
 
-func (c *cluster) awaitState(ctx context.Context, state string, nodes int) error {
-	return site.Until(ctx, 5*time.Minute, "the nodes are "+state, func() error {
+func (c *cluster) awaitState(ctx context.Context, nodes int, states ...string) error {
+	list := append([]string{"node", "list", "-o", "names"}, states...)
+	return site.Until(ctx, 5*time.Minute, "the nodes are "+strings.Join(states, " or "), func() error {
 		time.Sleep(time.Second) // each list reads all nodes
-		names, err := c.asked.Luna(ctx, "node", "list", state, "-o", "names")
+		names, err := c.asked.Luna(ctx, list...)
 		if found := len(strings.Fields(names)); err == nil && found < nodes {
 			return fmt.Errorf("%d of %d nodes", found, nodes)
 		}

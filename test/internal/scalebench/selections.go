@@ -98,7 +98,11 @@ var allSeries = []struct {
 
 // measureSelections measures the commands that match a pattern.
 func (c *cluster) measureSelections(ctx context.Context, only *regexp.Regexp) error {
-	if err := c.setUpRunning(ctx); err != nil {
+	f, err := c.addFleet(ctx)
+	if err != nil {
+		return err
+	}
+	if err := c.use(ctx, f); err != nil {
 		return err
 	}
 	for _, series := range allSeries {
@@ -137,7 +141,11 @@ func (c *cluster) median(ctx context.Context, o commandLine, goal float64) error
 		}
 		runs = append(runs, r)
 	}
-	slices.SortFunc(runs, func(a, b result) int { return cmp.Compare(a.total(), b.total()) })
-	c.record("`"+o.line+"`", goal, runs[len(runs)/2])
+	c.record("`"+o.line+"`", goal, medianOf(runs))
 	return nil
+}
+
+func medianOf(runs []result) result {
+	slices.SortFunc(runs, func(a, b result) int { return cmp.Compare(a.total(), b.total()) })
+	return runs[len(runs)/2]
 }
