@@ -79,4 +79,3 @@ func differences(was, is outlook) (texts []string) {
 	}
 	return texts
 }
-
