@@ -72,6 +72,7 @@ func runAgent(cmd *cobra.Command, s *settings) error {
 	logLevel := &slog.LevelVar{}
 	logLevel.Set(*parseLevel(s.level))
 	s.agent.Logger = newLogger(s.format, logLevel)
+	relaxTimers()
 	go limitMemory(ctx)
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
