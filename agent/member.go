@@ -50,6 +50,7 @@ type member struct {
 	events   *observe.Observer
 	console  *console.Console
 	doctor   *doctor.Doctor
+	reporter *status.Reporter
 	nodes    *nodes.Server // nil on a witness
 	logins   *power.Logins
 	power    *power.Controller
@@ -157,6 +158,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 		Cert:    cfg.WebCert, Key: cfg.WebKey, Warn: func(err error) { m.mesh.Warnings.Set("web-cert", err) },
 	})
 	reporter := status.New(m.mesh)
+	m.reporter = reporter
 	registry := metrics.New(m.mesh, reporter, m.events, m.images.Sent)
 	redeployments := redeploy.New(m.mesh, m.images.Path)
 	if !cfg.Witness {
@@ -243,6 +245,7 @@ func (m *member) runServices(ctx context.Context) error {
 	services.Go(func() error { return m.switches.Run(ctx) })
 	services.Go(func() error { return m.events.Run(ctx) })
 	services.Go(func() error { return m.console.Run(ctx) })
+	services.Go(func() error { return status.FreeCaches(ctx, m.reporter) })
 	services.Go(func() error {
 		l := tls.NewListener(m.api, m.page.TLS(m.mesh.Keys.Server(func(t *identity.Trust) *tls.Config { return t.API })))
 		return serve(ctx, l, m.page.Handler(m.handler), apiIdleTime, m.mesh.Log)

@@ -129,6 +129,7 @@ func documentRoutes(s *server) {
 		if err := readDocument(e94f7f4.Document(in.RawBody), &d); err != nil {
 			return nil, err
 		}
+		in.RawBody = nil // has 50 MB for 100,000 nodes
 		if err := oldclient.Complete(ctx, &d, mode, backend(ctx)); err != nil {
 			return nil, err
 		}

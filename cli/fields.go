@@ -152,7 +152,7 @@ func deleteCommand(a *app, object string) *cobra.Command {
 	})
 	switch object {
 	case "node":
-		c.Short, c.Example = "Delete nodes and release their addresses", "  luna node delete node[001-003]\n  luna node delete @old"
+		c.Short, c.Example = "Delete nodes", "  luna node delete node[001-003]\n  luna node delete @old"
 		c.Long = c.Short + ". If one node cannot be deleted, nothing is deleted.\n"
 		annotate(c, annotationSelects, "yes")
 	case "osimage":

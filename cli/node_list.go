@@ -21,7 +21,7 @@ import (
 const aboutStates = `
 STATES selects nodes by state, for example failed,stalled. These are the states:
   failed    a stage of the boot failed
-  looping   three unexpected boots within an hour, and never up for ten minutes
+  looping   at least three unexpected boots in an hour, none up for ten minutes
   stalled   no report, or no answer to pings, within the timeout of the stage
   down      the node was up, and no longer answers pings
   booting   the node is booting

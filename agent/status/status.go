@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/reserved"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/internal/settings/faults"
@@ -27,6 +28,20 @@ type Reporter struct {
 
 // New returns a Reporter.
 func New(m *mesh.Mesh) *Reporter { return &Reporter{m, new(faults.Cache)} }
+
+// FreeCaches frees the results for earlier inventories as soon as they are of no use, until ctx ends.
+func FreeCaches(ctx context.Context, r *Reporter) error {
+	for {
+		changed := r.mesh.Changed()
+		r.faults.Release(r.mesh.Present())
+		nodeconfig.Release(r.mesh.Present())
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		}
+	}
+}
 
 // Self returns the status of the local head.
 func (r *Reporter) Self(context.Context) (api.HeadStatus, error) { return r.mesh.Status(), nil }

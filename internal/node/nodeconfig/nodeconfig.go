@@ -65,6 +65,16 @@ func Of(inv *inventory.Inventory) *Settings {
 	return last.Settings
 }
 
+// Release frees the last Settings after a change of many nodes, because they hold a whole earlier inventory.
+func Release(inv *inventory.Inventory) {
+	last.Lock()
+	defer last.Unlock()
+	if last.seen != nil && render.ManyNodesDiffer(last.seen, inv) {
+		last.Settings = nil
+		last.seen = nil
+	}
+}
+
 // inherit keeps the results that a change of nodes has not affected. Each result belongs to one form of its node.
 func (s *Settings) inherit(earlier *Settings, reach render.Reach) {
 	s.system = earlier.system // the system of a node does not depend on other nodes

@@ -137,6 +137,23 @@ func TestCommentKeepsTheDigestsOfOtherNodes(t *testing.T) {
 	}
 }
 
+func TestRelease(t *testing.T) {
+	c := newCluster(t, 5000)
+	Of(c.View())
+	c.do(t, inventory.Apply{Document: kit.Document(`{"nodes": {"n2": {"comment": "x"}}}`)})
+	if Release(c.View()); last.Settings == nil {
+		t.Error("a change of one node frees the digests")
+	}
+	all := kit.Document(`{"nodes": {}}`)
+	for n := range c.View().Nodes() {
+		kit.Set(all.Nodes, n.Name, "comment", "y")
+	}
+	c.do(t, inventory.Apply{Document: all})
+	if Release(c.View()); last.Settings != nil || last.seen != nil {
+		t.Error("the earlier inventory stays in memory after a change of all nodes")
+	}
+}
+
 // BenchmarkDigests measures the first status after a change, with a hosts file.
 func BenchmarkDigests(b *testing.B) {
 	inv := newCluster(b, 10_000).View()

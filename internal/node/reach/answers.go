@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"weak"
 
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
@@ -19,7 +20,7 @@ const maxAnswers = 1000
 
 type knownAnswers struct {
 	mu    sync.Mutex
-	log   inventory.Revision
+	log   weak.Pointer[inventory.Entry] // see newestEntry
 	edits map[queryKey][]Edit
 }
 
@@ -42,15 +43,23 @@ func (a *knownAnswers) get(inv *inventory.Inventory, key queryKey) (edits []Edit
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	edits, isKnown = a.edits[key]
-	return slices.Clone(edits), isKnown && a.log == inv.Revision("log")
+	return slices.Clone(edits), isKnown && a.log == newestEntry(inv)
 }
 
 func (a *knownAnswers) put(inv *inventory.Inventory, key queryKey, edits []Edit) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.log != inv.Revision("log") || len(a.edits) >= maxAnswers {
-		a.log = inv.Revision("log")
+	if a.log != newestEntry(inv) || len(a.edits) >= maxAnswers {
+		a.log = newestEntry(inv)
 		a.edits = map[queryKey][]Edit{}
 	}
 	a.edits[key] = slices.Clone(edits)
+}
+
+// newestEntry identifies a log without keeping it in memory.
+func newestEntry(inv *inventory.Inventory) (newest weak.Pointer[inventory.Entry]) {
+	for e := range inv.Entries() {
+		return weak.Make(e)
+	}
+	return newest
 }

@@ -35,6 +35,16 @@ func (c *Cache) Status(inv *inventory.Inventory) (problems []finding.Warning, ad
 	return append(fold(missing, maxListed, correctFirst), c.problems...), slices.Concat(c.advice, listed(optional))
 }
 
+// Release empties the cache after a change of many nodes, because it holds a whole earlier inventory.
+func (c *Cache) Release(inv *inventory.Inventory) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.seen != nil && render.ManyNodesDiffer(c.seen, inv) {
+		c.seen = nil
+		clear(c.revisions[:])
+	}
+}
+
 func (c *Cache) update(inv *inventory.Inventory) {
 	var revisions [len(sources)]inventory.Revision
 	for i, object := range sources {

@@ -45,6 +45,15 @@ func ReachOf(before, after *inventory.Inventory) Reach {
 	return r
 }
 
+// ManyNodesDiffer reports whether nodes have changed, and the journal no longer tells which. No earlier result is useful then.
+func ManyNodesDiffer(before, after *inventory.Inventory) bool {
+	if before.Revision("node") == after.Revision("node") {
+		return false
+	}
+	_, areFew := after.NodesChangedSince(before)
+	return !areFew
+}
+
 // IsEmpty reports whether templates see no difference between the inventories.
 func (r Reach) IsEmpty() bool { return !r.All && !r.deleted && len(r.changed) == 0 }
 
