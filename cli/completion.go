@@ -59,6 +59,25 @@ script of one program, add the name of the program.`,
 	}
 }
 
+// keepQuotes is a function for bash that only appends to the typed word. Without its quotes, %compute\&@rack1 would become two commands,
+// of which the first selects the whole group. After an open quote, bash replaces only the text behind the quote.
+const keepQuotes = `__PROGRAM_keep_quotes() {
+    local typed=$cur
+    local cur=${typed//[\\\'\"]/}
+    __PROGRAM_handle_completion_types
+    [[ $typed != "$cur" ]] || return 0
+    local quotes=${typed//[^\'\"]/} i word
+    if ((${#quotes} % 2 == 1)); then
+        typed=${typed##*[\'\"]}
+    fi
+    for i in "${!COMPREPLY[@]}"; do
+        word=${COMPREPLY[i]//\\/}
+        COMPREPLY[i]=$typed${word#"$cur"}
+    done
+}
+
+`
+
 func writeCompletion(w io.Writer, shell, program string) error {
 	c := &cobra.Command{Use: program} // the script depends only on the name
 	switch shell {
@@ -79,6 +98,10 @@ func writeCompletion(w io.Writer, shell, program string) error {
 		// Names in Luna need no quotes. With quotes bash would complete node001,node002 to
 		// node001\,node002.
 		{`$(printf "%q" "${COMPREPLY[0]}")`, `${COMPREPLY[0]}`},
+		// The word at the cursor can have an open quote.
+		{`eval "${requestComp}" 2>/dev/null`, `{ eval "${requestComp}" || eval "${requestComp}'" || eval "${requestComp}\""; } 2>/dev/null`},
+		{"  __PROGRAM_handle_completion_types\n", "  __PROGRAM_keep_quotes\n"},
+		{"__PROGRAM_handle_completion_types() {", keepQuotes + "__PROGRAM_handle_completion_types() {"},
 	} {
 		was, is := strings.ReplaceAll(change[0], "PROGRAM", program), strings.ReplaceAll(change[1], "PROGRAM", program)
 		if !strings.Contains(text, was) {

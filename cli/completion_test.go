@@ -145,6 +145,10 @@ func TestShellsComplete(t *testing.T) {
 		"luna node set node001 group=lo":           "luna node set node001 group=login ",
 		"luna node show node001,login1,node003,lo": "luna node show node001,login1,node003,login1 ",
 		"luna node show node[":                     "luna node show node[",
+		`luna node delete %compute\&@ra`:           `luna node delete %compute\&@rack1 `,
+		`luna node delete %compute\&no`:            `luna node delete %compute\&node00`,
+		`luna node delete node\[001-002\],lo`:      `luna node delete node\[001-002\],login1 `,
+		`lpower @gpu\&%co`:                         `lpower @gpu\&%compute `,
 		"lpower login":                             "lpower login1 ",
 		"lpower node001 st":                        "lpower node001 status ",
 		"lpower @ra":                               "lpower @rack1 ",
@@ -158,6 +162,18 @@ func TestShellsComplete(t *testing.T) {
 			if got := term.tab(line); got != want {
 				t.Errorf("%s: %q\nbecomes %q\n   want %q", shell, line, got, want)
 			}
+		}
+		for line, want := range map[string]string{ // zsh does not complete these words
+			`luna node delete '%compute&@ra`: `luna node delete '%compute&@rack1' `,
+			`luna node delete "%compute&no`:  `luna node delete "%compute&node00`,
+		} {
+			if got := term.tab(line); got != want && (shell == "bash" || got != line) {
+				t.Errorf("%s: %q\nbecomes %q\n   want %q", shell, line, got, want)
+			}
+		}
+		closed := map[string]string{"bash": `lpower '%compute&'@gpu `, "zsh": `lpower '%compute&@gpu' `}
+		if got := term.tab(`lpower '%compute&'@g`); got != closed[shell] {
+			t.Errorf("%s: %q, want %q", shell, got, closed[shell])
 		}
 		// Zsh requires quotes around brackets in a word.
 		if line, want := "luna node show node[001-002],@ra", "luna node show node[001-002],@rack1 "; shell == "bash" && term.tab(line) != want {
