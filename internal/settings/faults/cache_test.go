@@ -80,3 +80,19 @@ func TestStatusRendersOnlyTheChangedNode(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeBreaksTheListOfAnotherNode(t *testing.T) {
+	m := site(t)
+	store(t, m, document(t, "", `"groups":{"login":{"osimage":"o"}},"nodes":{"l1":{"group":"login"},"n1":{"vars":{"rack":"1"}},"n2":{"vars":{"rack":"2"}}},
+		"files":{"%login:/etc/racks":{"template":true,"content":"{{range nodes \"%g\"}}{{.Vars.rack}}{{end}}"}}`))
+	for change, want := range map[string]string{
+		`"n3":{"group":"g"}`:                     "in a loop at node 'n3'",
+		`"n2":{"vars":{"rack":null}}`:            "in a loop at node 'n2'",
+		`"n3":{"group":"g","vars":{"rack":"3"}}`: "",
+	} {
+		got := review(t, m, document(t, "", `"nodes":{`+change+`}`))
+		if !strings.Contains(got, want) || want == "" && got != "" || strings.HasPrefix(got, "refused") {
+			t.Errorf("%s: %q, want a warning with %q", change, got, want)
+		}
+	}
+}

@@ -24,7 +24,11 @@ func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
 	if s.files {
 		files = inv.Files()
 	}
-	found, left := render.Check(inv, files, s.rendering(inv))
+	nodes := s.rendering(inv)
+	if !s.files { // a changed node can break the list in a file that it does not get
+		nodes = slices.Values(slices.AppendSeq(render.ListReaders(inv), nodes))
+	}
+	found, left := render.Check(inv, files, nodes)
 	if left.Nodes > 0 {
 		text := fmt.Sprintf("%d of the nodes were not checked, because the templates take too long (%.200s), so a template can still fail for them: `luna file show %s --node %s` checks one node",
 			left.Nodes, strings.Join(left.Files, ", "), left.Files[0], left.Example)

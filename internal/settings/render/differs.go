@@ -33,11 +33,7 @@ func NewSample(inv *inventory.Inventory, n *inventory.Node, paths []string) Samp
 // ListsNodes reports whether one of the files may depend on other nodes.
 func (s Sample) ListsNodes() bool {
 	for _, f := range s.files {
-		if !f.Template {
-			continue
-		}
-		content, _ := f.Bytes() // a stored content is valid
-		if nodeLists.Match(content) {
+		if readsLists(f) {
 			return true
 		}
 	}

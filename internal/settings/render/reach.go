@@ -89,14 +89,29 @@ var nodeLists = lazyregexp.New(`\b(Nodes|Groups|nodes)\b`)
 
 // listsNodes reports whether a template may read other nodes than its own.
 func listsNodes(inv *inventory.Inventory) bool {
+	return slices.ContainsFunc(slices.Collect(inv.Files()), readsLists)
+}
+
+func readsLists(f *inventory.File) bool {
+	if !f.Template {
+		return false
+	}
+	content, _ := f.Bytes() // an invalid content reads nothing
+	return nodeLists.Match(content)
+}
+
+// ListReaders returns one node for each template that may read other nodes, if a node gets the template.
+func ListReaders(inv *inventory.Inventory) (readers []*inventory.Node) {
 	for f := range inv.Files() {
-		if !f.Template {
+		if !readsLists(f) {
 			continue
 		}
-		content, _ := f.Bytes() // an invalid content reads nothing
-		if nodeLists.Match(content) {
-			return true
+		for n := range inv.Nodes() {
+			if Gets(inv, n, f) {
+				readers = append(readers, n)
+				break
+			}
 		}
 	}
-	return false
+	return readers
 }
