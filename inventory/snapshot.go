@@ -9,12 +9,6 @@ import (
 	"reflect"
 )
 
-// record is a line of a snapshot: an object and the name of the table.
-type record struct {
-	Table  string          `json:"t"`
-	Object json.RawMessage `json:"o"`
-}
-
 // header is the first line of a snapshot.
 type header struct {
 	Format  string `json:"format"`
@@ -63,7 +57,7 @@ func (inv *Inventory) WriteTo(w io.Writer) (int64, error) {
 	}
 	for _, table := range tableOrder {
 		for o := range inv.scan(table, "id", nil) {
-			// This is a record. An encoder would parse the JSON of the object again.
+			// A record has an object and the name of its table. An encoder would parse the JSON of the object again.
 			if _, err := fmt.Fprintf(n, `{"t":"%s","o":%s}`+"\n", table, []byte(inv.Marshal(o))); err != nil {
 				return n.n, err
 			}
@@ -88,24 +82,56 @@ func Read(r io.Reader) (*Inventory, error) {
 	tx := Empty().Begin()
 	defer tx.Abort()
 	for {
-		var rec record
-		err := dec.Decode(&rec)
+		start, err := dec.Token()
 		if errors.Is(err, io.EOF) {
 			return tx.Commit(h.Index), nil
+		}
+		if err == nil && start != json.Delim('{') {
+			err = fmt.Errorf("a record begins with %v", start)
+		}
+		if err == nil {
+			err = readRecord(dec, tx)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read snapshot: %w", err)
 		}
-		t, ok := tables[rec.Table]
-		if !ok {
-			return nil, fmt.Errorf("read snapshot: table %q is unknown to this agent", rec.Table)
-		}
-		o := reflect.New(t).Interface()
-		if err := json.Unmarshal(rec.Object, o); err != nil {
-			return nil, fmt.Errorf("read snapshot: %s: %w", rec.Table, err)
-		}
-		tx.put(rec.Table, o)
 	}
+}
+
+// readRecord reads a record after its first brace. With a struct for the record, the decoder would parse each object twice.
+func readRecord(dec *json.Decoder, tx *Tx) error {
+	var table string
+	if err := readMember(dec, "t", &table); err != nil {
+		return err
+	}
+	t, ok := tables[table]
+	if !ok {
+		return fmt.Errorf("table %q is unknown to this agent", table)
+	}
+	o := reflect.New(t).Interface()
+	if err := readMember(dec, "o", o); err != nil {
+		return fmt.Errorf("%s: %w", table, err)
+	}
+	tx.put(table, o)
+	return expectToken(dec, json.Delim('}'))
+}
+
+func readMember(dec *json.Decoder, name string, value any) error {
+	if err := expectToken(dec, name); err != nil {
+		return err
+	}
+	return dec.Decode(value)
+}
+
+func expectToken(dec *json.Decoder, want json.Token) error {
+	got, err := dec.Token()
+	if errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	if err == nil && got != want {
+		return fmt.Errorf("a record has %v in the place of %v", got, want)
+	}
+	return err
 }
 
 type counter struct {
