@@ -120,7 +120,7 @@ old head stops its services when it detects the restored cluster.`,
 				s.note("nodes can boot %s once it is built here: luna osimage build", strings.Join(r.Missing, ", "))
 			}
 			if len(r.Revoked) > 0 {
-				s.note("the credentials of the backup are not accepted any more: %s need new ones, see luna credential add", strings.Join(r.Revoked, ", "))
+				s.note("the credentials of the backup are not accepted any more (%s): luna credential add makes new ones", strings.Join(r.Revoked, ", "))
 			}
 			for _, text := range r.Warnings {
 				s.warn("%s", text)
