@@ -270,7 +270,7 @@ bench-swarm: ## compare the delivery of images with other programs; METHODS="lun
 	nice -n -10 bin/swarmbench -methods '$(METHODS)' -faults '$(FAULTS)' -nodes $(NODES) -heads $(HEADS) -runs $(RUNS) -rate $(RATE) -size $(SIZE) -head-rate $(HEAD_RATE) \
 		-racks $(or $(RACKS),0) -uplink $(or $(UPLINK),0) -spread $(or $(SPREAD),0) -locate=$(LOCATE) -images $(IMAGES)
 
-bench-scale: build ## compare CPU time and memory at ten times the nodes; PART=inventory or PART=selections runs one part (root)
+bench-scale: build ## compare CPU time and memory at ten times the nodes; PART=inventory, selections or booted runs one part (root)
 	$(GO) run ./test/internal/scalebench -luna bin/luna -part '$(PART)' -only '$(ONLY)'
 
 bench-import: deps build ## compare the import of a container image of 5 GB with skopeo and umoci; needs 15 GB of disk (root)

@@ -12,10 +12,13 @@ import (
 // but one entry can have the reports of thousands of nodes, or change all nodes with a few bytes.
 
 const (
-	// A snapshot is due when its entries have taken longer than minReplay, and longer than the previous snapshot took.
+	// A snapshot is due when its entries have taken longer than minReplay. While more entries arrive, they must also have taken longer than
+	// the previous snapshot, so that snapshots at most double the work.
 	minReplay = 250 * time.Millisecond
+	// quietTime is the time without entries after which no more are expected.
+	quietTime = 3 * time.Second
 	// trailingBytes limits the entries that stay in the log for absent heads.
-	trailingBytes = 32 << 20
+	trailingBytes = 8 << 20
 
 	compactInterval = time.Second
 )
@@ -23,11 +26,17 @@ const (
 // compact takes the snapshots that keep a start short, until the replica is closed.
 func (r *replica) compact(log *slog.Logger) {
 	limit := minReplay
+	applied, lastEntry := r.AppliedIndex(), time.Now()
 	for {
 		select {
 		case <-r.closed:
 			return
 		case <-time.After(compactInterval):
+		}
+		if index := r.AppliedIndex(); index != applied {
+			applied, lastEntry = index, time.Now()
+		} else if time.Since(lastEntry) >= quietTime {
+			limit = minReplay
 		}
 		isDue := time.Duration(r.machine.replay.Load()) > limit
 		isConfirmed := r.CommitIndex() >= r.AppliedIndex() // after a start, raft takes no snapshot until it knows a leader

@@ -118,6 +118,7 @@ func (c *cluster) start(ctx context.Context) (result, error) {
 		}
 		return site.Until(ctx, 10*time.Minute, "the head accepts a change", change)
 	}
+	time.Sleep(longPause) // the head may still be writing a snapshot
 	var runs []result
 	for range selectionRounds {
 		r, err := c.measure(0, restart)

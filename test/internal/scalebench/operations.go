@@ -17,7 +17,7 @@ import (
 const (
 	shortPause  = 600 * time.Millisecond  // DNS follows a change within half a second
 	reportPause = 1600 * time.Millisecond // a head collects reports for a second
-	longPause   = 6 * time.Second         // the pinger follows a change within five seconds
+	longPause   = 6 * time.Second         // the pinger and the snapshot follow a change within five seconds
 )
 
 // single lists the operations on one object. NN stands for a number that is different in each round.

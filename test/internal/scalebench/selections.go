@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // selectionRounds is the number of runs of each command.
@@ -109,6 +110,7 @@ func (c *cluster) measureSelections(ctx context.Context, only *regexp.Regexp) er
 		if err := c.luna(ctx, series.first...); err != nil {
 			return err
 		}
+		time.Sleep(longPause)
 		for _, o := range series.commands {
 			if !only.MatchString(o.line) {
 				continue
