@@ -153,20 +153,20 @@ var (
 
 func (c *cluster) afterChanges(ctx context.Context, all []afterChange) (pairs []pair, err error) {
 	for _, a := range all {
-		var runs [2][]result
+		runs := map[string][]result{}
 		for round := range pairRounds {
 			if err := c.luna(ctx, fmt.Sprintf(a.change, round)); err != nil {
 				return nil, err
 			}
-			for i, line := range []string{a.work, a.base} {
-				r, err := c.measure(0, func() error { return c.luna(ctx, line) })
+			for _, step := range []struct{ name, line string }{{a.name, a.work}, {a.baseName, a.base}} {
+				r, err := c.measure(0, func() error { return c.luna(ctx, step.line) })
 				if err != nil {
 					return nil, err
 				}
-				runs[i] = append(runs[i], r)
+				runs[step.name] = append(runs[step.name], r)
 			}
 		}
-		pairs = append(pairs, pair{a.name, a.baseName, a.goal, medianOf(runs[0]), medianOf(runs[1])})
+		pairs = append(pairs, pair{a.name, a.baseName, a.goal, medianOf(runs[a.name]), medianOf(runs[a.baseName])})
 	}
 	return pairs, nil
 }

@@ -168,6 +168,8 @@ func (c *cluster) addMachines(ctx context.Context) error {
 	}
 	return runEach(
 		machines.Command(ctx, "ip", "route", "add", "local", "10.64.0.0/13", "dev", "lo"),
+		// A node that moves here stays silent, so its old address stays reserved.
+		machines.Command(ctx, "ip", "route", "add", "blackhole", "10.66.0.0/16", "table", "local"),
 		machines.Command(ctx, "sysctl", "net.ipv4.icmp_ratemask=0"),
 		c.asked.Command(ctx, "ip", "route", "add", "10.64.0.0/13", "via", "10.30.254.1"),
 	)
