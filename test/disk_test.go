@@ -361,7 +361,7 @@ func testReadOnlyLeader(t *testing.T, s *site.Site, d *testDisk, failing *site.H
 // and writes a snapshot later.
 // testFullAtStart covers a snapshot without sufficient space, too.
 func TestDiskFullDuringSnapshot(t *testing.T) {
-	soak.Only(t, "takes some minutes")
+	soak.Only(t, "testFullAtStart also fails a snapshot")
 	s := newSite(t, "disksnap", 0)
 	var d *testDisk
 	for i := range 3 {
@@ -390,12 +390,15 @@ func TestDiskFullDuringSnapshot(t *testing.T) {
 		must(t, err)
 		return all
 	}
-	d.fill(t, 64) // less space than needed for the snapshot
+	for range 5 {
+		changeAll()
+	}
+	d.fill(t, 1500) // enough for the log, but not for a snapshot with the undo data of these changes
 	w := startWrites(t, s.Heads[0])
-	must(t, site.Until(t.Context(), 6*time.Minute, "a write fails", func() error {
+	must(t, site.Until(t.Context(), 6*time.Minute, "a snapshot fails", func() error {
 		changeAll()
 		text, err := os.ReadFile(failing.Agent.Log())
-		if err != nil || !strings.Contains(string(text), "no space left") {
+		if err != nil || !strings.Contains(string(text), "failed to take snapshot") {
 			return fmt.Errorf("%v, %w", snapshots(), err)
 		}
 		return nil
