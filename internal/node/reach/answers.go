@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 	"weak"
 
 	"github.com/clustervision/luna/internal/node/boothistory"
@@ -32,7 +33,11 @@ type queryKey struct {
 }
 
 func (l *Log) keyOf(q Query, period, later []*inventory.Entry) queryKey {
-	rest := fmt.Sprintf("%q %q %t %t %t", q.Fields, q.Paths, q.Paths == nil, q.OnlyNamed, q.Good.IsZero())
+	general := q // with each further field of a query
+	general.Node = nil
+	general.Good = time.Time{} // the numbers of entries stand for both times
+	general.Bad = time.Time{}
+	rest := fmt.Sprintf("%#v %t", general, q.Good.IsZero())
 	for _, b := range boothistory.Boots(nodestate.StatusOf(l.inv, q.Node)) {
 		rest += fmt.Sprint(" ", nodestate.Configured(b).UnixNano())
 	}
