@@ -10,7 +10,7 @@ import (
 const (
 	undoBudget = time.Second // of one request; the next request continues
 	undoAge    = time.Minute // of a result, because leases and boots also affect an undo
-	// undoPatience times the duration of a check is added to the age of its result. A change of all nodes takes seconds.
+	// The check of a change of all nodes takes seconds. So a result also stays for undoPatience times the duration of its check.
 	undoPatience = 500
 )
 
