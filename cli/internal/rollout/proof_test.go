@@ -19,11 +19,14 @@ import (
 // expect runs a command, and compares its restarts and its report. Restarts in the same batch may have any order.
 func (w *world) expect(selection string, o Options, restarts, want string) {
 	w.t.Helper()
-	w.restarts = nil
-	w.printed = nil
+	w.locked(func() {
+		w.restarts = nil
+		w.printed = nil
+	})
 	report, _ := w.newProcess().redeploy(w.t.Context(), selection, o)
-	slices.Sort(w.restarts)
-	if got := strings.Join(w.restarts, ", "); got != restarts {
+	var restarted []string
+	w.locked(func() { restarted = slices.Sorted(slices.Values(w.restarts)) })
+	if got := strings.Join(restarted, ", "); got != restarts {
 		w.t.Errorf("restarts: %s\nwant:     %s", got, restarts)
 	}
 	if got := summary(report); !regexp.MustCompile("^" + want + "$").MatchString(got) {

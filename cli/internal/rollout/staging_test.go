@@ -43,7 +43,7 @@ func (w *world) target(group string) string {
 
 func (w *world) stage() {
 	w.logf("staged=yes")
-	w.promoted = promotions{}.with(w.target("cpu"), groups...)
+	w.locked(func() { w.promoted = promotions{}.with(w.target("cpu"), groups...) })
 	w.apply(`{"osimages": {"compute": {"staged": true}}}`)
 }
 

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -344,6 +345,7 @@ func (w *world) wanted(h *host) system {
 func (w *world) powerOn(hosts ...*host) {
 	w.reset(true, hosts...)
 	time.Sleep(time.Minute)
+	synctest.Wait() // the caller may read the hosts without the lock
 }
 
 // reset begins boots without a rollout: by lpower, or after a power failure.
