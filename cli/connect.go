@@ -230,8 +230,12 @@ func (t *transport) explain(r *http.Request, err error) error {
 	var untrusted *tls.CertificateVerificationError
 	var name x509.HostnameError
 	var alert tls.AlertError
+	isChange := r.Method != http.MethodGet && !r.URL.Query().Has("dry_run")
+	isClosed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 	switch {
-	case errors.Is(err, context.DeadlineExceeded) && r.Method != http.MethodGet && !r.URL.Query().Has("dry_run"):
+	case isClosed && isChange:
+		return inventory.Errorf(inventory.KindUnknown, "", "", "the head closed the connection without an answer (%v): the change may have been made or not, so check `luna log` before you try again", err)
+	case errors.Is(err, context.DeadlineExceeded) && isChange:
 		return inventory.Errorf(inventory.KindUnknown, "", "", "timeout: no answer within %v: the change may have been made or not, so check `luna log` before you try again. A large change needs a longer --timeout", t.timeout)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("no answer within %v: does the agent have a problem? try `systemctl status luna` %s, or --timeout", t.timeout, where)

@@ -286,6 +286,33 @@ func TestRequestsEnd(t *testing.T) {
 	}
 }
 
+func TestHeadEndsDuringChange(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "s")
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	head := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			panic(http.ErrAbortHandler)
+		}
+		_, _ = io.WriteString(w, "{}")
+	}))
+	head.Listener.Close()
+	head.Listener = l
+	head.Start()
+	defer head.Close()
+	t.Setenv("LUNA_SERVER", "unix://"+socket)
+
+	const advice = "may have been made or not, so check `luna log`"
+	if code, _, errs := runLuna(t, "bmcsetup", "add", "base"); code == 0 || !strings.Contains(errs, advice) {
+		t.Errorf("a change: exit code %d\n%s", code, errs)
+	}
+	if code, _, errs := runLuna(t, "bmcsetup", "add", "base", "--dry-run"); code == 0 || !strings.Contains(errs, "cannot reach the luna agent") {
+		t.Errorf("a dry run: exit code %d\n%s", code, errs)
+	}
+}
+
 func TestTimeoutOfChange(t *testing.T) {
 	tr := &transport{server: "unix:///s", timeout: time.Second}
 	err := tr.explain(httptest.NewRequest("POST", "/v1/networks", nil), context.DeadlineExceeded)
