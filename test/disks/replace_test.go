@@ -44,7 +44,7 @@ func TestReplaceDisk(t *testing.T) {
 	c.follow(page, "Replace a disk")
 	m = c.switchOn(lab.BIOS, "left", "used")
 	m.wait(`the stage failed.*has the kept /data of a different node`)
-	c.await("why "+node, "luna node reinstall "+node+" --wipe --erase-others", "own preserved file systems stay")
+	c.await("why "+node, "luna node reinstall "+node+" --wipe --erase-others", "preserved file systems of other nodes and clusters, but not the node's own")
 	if out, _ := c.try("why", node); strings.Contains(out, "--erase-kept") || strings.Contains(out, "adopt") {
 		t.Errorf("luna why endangers the node's own /data:\n%s", out)
 	}
