@@ -286,23 +286,29 @@ func TestRequestsEnd(t *testing.T) {
 	}
 }
 
-func TestHeadEndsDuringChange(t *testing.T) {
+// serveAsHead lets the commands of a test talk to a handler.
+func serveAsHead(t *testing.T, handler http.HandlerFunc) {
+	t.Helper()
 	socket := filepath.Join(t.TempDir(), "s")
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)
 	}
-	head := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	head := httptest.NewUnstartedServer(handler)
+	_ = head.Listener.Close()
+	head.Listener = l
+	head.Start()
+	t.Cleanup(head.Close)
+	t.Setenv("LUNA_SERVER", "unix://"+socket)
+}
+
+func TestHeadEndsDuringChange(t *testing.T) {
+	serveAsHead(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {
 			panic(http.ErrAbortHandler)
 		}
 		_, _ = io.WriteString(w, "{}")
-	}))
-	head.Listener.Close()
-	head.Listener = l
-	head.Start()
-	defer head.Close()
-	t.Setenv("LUNA_SERVER", "unix://"+socket)
+	})
 
 	const advice = "may have been made or not, so check `luna log`"
 	if code, _, errs := runLuna(t, "bmcsetup", "add", "base"); code == 0 || !strings.Contains(errs, advice) {

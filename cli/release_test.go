@@ -2,32 +2,19 @@ package cli
 
 import (
 	"fmt"
-	"net"
 	"net/http"
-	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
 )
 
 func TestOldHead(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "s")
-	l, err := net.Listen("unix", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	serveAsHead(t, func(w http.ResponseWriter, r *http.Request) {
 		answer, ok := map[string]string{"/v1/head": `{"name":"h1","format":2}`, "/v1/backup": testBackup}[r.URL.Path]
 		if !ok {
 			t.Errorf("the old head gets %s %s", r.Method, r.URL)
 		}
 		fmt.Fprint(w, answer)
-	}))
-	s.Listener.Close()
-	s.Listener = l
-	s.Start()
-	defer s.Close()
-	t.Setenv("LUNA_SERVER", "unix://"+socket)
+	})
 	for _, command := range []string{"network list", "cluster status", "cluster credential bob --role reader"} {
 		if code, out, errs := runLuna(t, strings.Fields(command)...); code == 0 || out != "" || !strings.Contains(errs, "head 'h1' runs release e94f7f4") {
 			t.Errorf("%s: exit %d, %q, %q", command, code, out, errs)
