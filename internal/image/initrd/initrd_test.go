@@ -180,7 +180,7 @@ func TestInitrdBoots(t *testing.T) {
 	must(t, os.WriteFile(disk, make([]byte, 1<<20), 0o600))
 	// KVM is not used, because nested virtualization can be slower than emulation. With a core of its own, the guest needs less CPU time.
 	out, err := exec.CommandContext(ctx, "nice", "-n", "-10", "qemu-system-x86_64", "-machine", "q35", "-accel", "tcg,thread=multi,tb-size=256",
-		"-smp", "1", "-m", "768", "-display", "none", "-nodefaults", "-no-reboot", "-serial", "stdio", "-serial", "null",
+		"-smp", "1,maxcpus=2", "-m", "768", "-display", "none", "-nodefaults", "-no-reboot", "-serial", "stdio", "-serial", "null",
 		"-netdev", "user,id=n0,restrict=on", "-device", "virtio-net-pci,netdev=n0,mac=52:54:00:12:34:56,romfile=",
 		"-device", "virtio-scsi-pci", "-device", "virtio-rng-pci",
 		"-netdev", "user,id=n2,restrict=on", "-device", "virtio-net-pci,netdev=n2,mac=52:54:00:00:00:02,romfile=",

@@ -89,15 +89,16 @@ func (m Machine) board() ([]string, error) {
 	}
 	accelerator := "tcg,thread=multi,tb-size=256" // by default, the translated code can be larger than the memory of a guest
 	// In QEMU 7.2, a second emulated core can run old code while Linux patches that code. The kernel then stops with "Oops: int3".
-	cores := 1
+	// Without an empty place for a second core, it omits the memory barriers of the guest, and a disk can stop answering.
+	cores := "1,maxcpus=2"
 	if m.KVM {
-		cores = max(1, m.Cores)
+		cores = strconv.Itoa(max(1, m.Cores))
 		accelerator, cpu = "kvm", "host"
 		board = strings.Replace(board, "virt", "virt,gic-version=host", 1)
 	}
 	return []string{
 		program, "-machine", board, "-cpu", cmp.Or(m.CPU, cpu), "-accel", accelerator,
-		"-smp", strconv.Itoa(cores), "-m", strconv.Itoa(m.MemoryMiB),
+		"-smp", cores, "-m", strconv.Itoa(m.MemoryMiB),
 		"-display", "none", "-vga", "none", "-nodefaults", "-monitor", "none",
 	}, nil
 }
