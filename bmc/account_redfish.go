@@ -13,12 +13,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/schemas"
 )
 
 const (
 	administrator    = "Administrator"
-	standardAccounts = common.DefaultServiceRoot + "AccountService/Accounts"
+	standardAccounts = schemas.DefaultServiceRoot + "AccountService/Accounts"
 )
 
 var (
@@ -32,7 +32,7 @@ var errNoAccounts = errors.New("has no accounts in Redfish")
 
 // accountProperties are the properties of accounts, and the links that lead to the accounts.
 type accountProperties struct {
-	AccountService, Accounts       common.Link
+	AccountService, Accounts       schemas.Link
 	UserName                       string
 	Role                           string `json:"RoleId"`
 	Enabled                        *bool
@@ -52,14 +52,14 @@ type demand struct {
 func demandIn(content []byte) *demand {
 	type messages struct {
 		Code  string
-		Infos []common.ErrExtendedInfo `json:"@Message.ExtendedInfo"`
+		Infos []schemas.ErrExtendedInfo `json:"@Message.ExtendedInfo"`
 	}
 	var body struct {
 		messages
 		Error messages
 	}
 	_ = json.Unmarshal(content, &body) // any other body has no demand
-	for _, m := range slices.Concat(body.Infos, body.Error.Infos, []common.ErrExtendedInfo{{MessageID: body.Error.Code}}) {
+	for _, m := range slices.Concat(body.Infos, body.Error.Infos, []schemas.ErrExtendedInfo{{MessageID: body.Error.Code}}) {
 		if strings.HasSuffix(m.MessageID, ".PasswordChangeRequired") {
 			return &demand{account: cmp.Or(m.MessageArgs...)}
 		}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/schemas"
 )
 
 // Facts is the description of a machine by its Redfish service. A value that the BMC lacks is "".
@@ -83,7 +83,7 @@ func besideIPMI(ctx context.Context, t Target, op Op, c connection) (*redfish, e
 }
 
 // healths has the values of the health, the best value first.
-var healths = []common.Health{common.OKHealth, common.WarningHealth, common.CriticalHealth}
+var healths = []schemas.Health{schemas.OKHealth, schemas.WarningHealth, schemas.CriticalHealth}
 
 // facts describes the system, its chassis with the fans and the power supplies, and its manager.
 func (r *redfish) facts(ctx context.Context, system, chassis *resource) (*Facts, error) {
@@ -104,7 +104,7 @@ func (r *redfish) facts(ctx context.Context, system, chassis *resource) (*Facts,
 
 func worstHealth(system, chassis *resource) (worst string) {
 	for _, h := range healths {
-		if slices.Contains([]common.Health{system.Status.Health, system.Status.HealthRollup, chassis.Status.Health, chassis.Status.HealthRollup}, h) {
+		if slices.Contains([]schemas.Health{system.Status.Health, system.Status.HealthRollup, chassis.Status.Health, chassis.Status.HealthRollup}, h) {
 			worst = string(h)
 		}
 	}

@@ -24,7 +24,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/schemas"
 
 	"github.com/clustervision/luna/internal/text/bounded"
 )
@@ -166,7 +166,7 @@ type request struct {
 // failure is an answer with an error status.
 type failure struct {
 	status  int
-	details *common.Error
+	details *schemas.Error
 	later   time.Duration // of the header Retry-After
 	text    string
 	demand  *demand
@@ -177,7 +177,7 @@ func (f *failure) Error() string { return f.text }
 // says reports whether the ID of a message ends with one of the names.
 func (f *failure) says(names ...string) bool {
 	is := func(id string) bool { return slices.Contains(names, id[strings.LastIndexByte(id, '.')+1:]) }
-	return is(f.details.Code) || slices.ContainsFunc(f.details.ExtendedInfos, func(i common.ErrExtendedInfo) bool { return is(i.MessageID) })
+	return is(f.details.Code) || slices.ContainsFunc(f.details.ExtendedInfos, func(i schemas.ErrExtendedInfo) bool { return is(i.MessageID) })
 }
 
 // message returns the explanation of the BMC.
@@ -268,7 +268,7 @@ func (w *wire) send(ctx context.Context, r request) (*http.Response, error) {
 // failed returns the error for an answer with an error status. The text has no password, also if the BMC repeats one.
 func (w *wire) failed(method string, u *url.URL, resp *http.Response, content []byte) *failure {
 	f := &failure{status: resp.StatusCode, later: retryAfter(resp), demand: demandIn(content)}
-	f.details, _ = errors.AsType[*common.Error](common.ConstructError(resp.StatusCode, content))
+	f.details, _ = errors.AsType[*schemas.Error](schemas.ConstructError(resp.StatusCode, content))
 	reason := f.message()
 	if to := resp.Header.Get("Location"); resp.StatusCode/100 == 3 {
 		reason = "Luna does not follow the redirect to " + to

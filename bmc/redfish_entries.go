@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/schemas"
 
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
@@ -32,7 +32,7 @@ type logEntry struct {
 	ID, Created, EventTimestamp, Timestamp              string
 	Severity, Message, MessageID, SensorType, EntryCode string
 	Resolved                                            bool
-	Links                                               struct{ OriginOfCondition common.Link }
+	Links                                               struct{ OriginOfCondition schemas.Link }
 }
 
 func (e logEntry) time() time.Time {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/schemas"
 )
 
 // This file selects the log about the hardware. A BMC also has logs of logins, of its own programs, and of dumps.
@@ -38,7 +38,7 @@ func (r *redfish) health(ctx context.Context, system *resource) (Reading, error)
 		return Reading{}, err
 	}
 	reading := Reading{Health: worstHealth(system, chassis)}
-	if reading.Health != string(common.CriticalHealth) {
+	if reading.Health != string(schemas.CriticalHealth) {
 		return reading, nil
 	}
 	critical := func(e logEntry) bool { return e.Severity == reading.Health && !e.Resolved && e.EntryCode != "Deassert" }

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/schemas"
 )
 
 const (
@@ -28,17 +28,17 @@ const (
 func (r *redfish) find(ctx context.Context) error {
 	err := r.readRoot(ctx)
 	if f, ok := errors.AsType[*failure](err); ok && f.status == http.StatusUnauthorized && f.details.Code != "" {
-		r.sessions, r.systems = common.DefaultServiceRoot+"SessionService/Sessions", common.DefaultServiceRoot
+		r.sessions, r.systems = schemas.DefaultServiceRoot+"SessionService/Sessions", schemas.DefaultServiceRoot
 		return nil
 	}
 	return err
 }
 
 func (r *redfish) readRoot(ctx context.Context) error {
-	root, err := r.get(ctx, common.DefaultServiceRoot)
+	root, err := r.get(ctx, schemas.DefaultServiceRoot)
 	switch status := statusOf(err); {
 	case errors.Is(err, errNoJSON), status == http.StatusNotFound, status/100 == 3, err == nil && root.Systems == "":
-		return fmt.Errorf("%w: the web server at %s has no computer system below %s", ErrNoRedfish, r.addr, common.DefaultServiceRoot)
+		return fmt.Errorf("%w: the web server at %s has no computer system below %s", ErrNoRedfish, r.addr, schemas.DefaultServiceRoot)
 	case err != nil:
 		return err
 	}
@@ -110,7 +110,9 @@ func (w *wire) openSession(ctx context.Context, l Login) error {
 		return err
 	}
 	defer resp.Body.Close()
-	var session common.Entity
+	var session struct {
+		ODataID string `json:"@odata.id"`
+	}
 	content, _ := io.ReadAll(resp.Body) // from memory
 	w.demand = demandIn(content)
 	_ = json.Unmarshal(content, &session) // the body is only a substitute for the header

@@ -7,7 +7,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/schemas"
 )
 
 // This file finds the chassis and the manager of a computer system. Many BMCs lack some of these resources.
@@ -25,7 +25,7 @@ func (r *redfish) optional(ctx context.Context, link string) (*resource, error) 
 }
 
 // first is optional for the first link.
-func (r *redfish) first(ctx context.Context, links common.Links) (*resource, error) {
+func (r *redfish) first(ctx context.Context, links schemas.Links) (*resource, error) {
 	if len(links) == 0 {
 		return &resource{}, nil
 	}
@@ -33,7 +33,7 @@ func (r *redfish) first(ctx context.Context, links common.Links) (*resource, err
 }
 
 // optionalLinks is like memberLinks. The result is empty if the BMC lacks or refuses the collection.
-func (r *redfish) optionalLinks(ctx context.Context, collection common.Link) ([]string, error) {
+func (r *redfish) optionalLinks(ctx context.Context, collection schemas.Link) ([]string, error) {
 	links, err := r.memberLinks(ctx, collection.String())
 	if statusOf(err)/100 == 4 {
 		return nil, nil
@@ -42,7 +42,7 @@ func (r *redfish) optionalLinks(ctx context.Context, collection common.Link) ([]
 }
 
 // optionalMembers is like members, without the resources that the BMC lacks or refuses.
-func (r *redfish) optionalMembers(ctx context.Context, collection common.Link) (all []*resource, _ error) {
+func (r *redfish) optionalMembers(ctx context.Context, collection schemas.Link) (all []*resource, _ error) {
 	links, err := r.optionalLinks(ctx, collection)
 	for _, link := range links {
 		member, err := r.optional(ctx, link)
@@ -57,9 +57,9 @@ func (r *redfish) optionalMembers(ctx context.Context, collection common.Link) (
 }
 
 // readable yields the members on the first page of a collection that answer the first request.
-func (r *redfish) readable(ctx context.Context, collection common.Link) iter.Seq[*resource] {
+func (r *redfish) readable(ctx context.Context, collection schemas.Link) iter.Seq[*resource] {
 	return func(yield func(*resource) bool) {
-		page, err := common.GetCollection(r.library(ctx), collection.String())
+		page, err := schemas.GetCollection(r.library(ctx), collection.String())
 		if err != nil {
 			return
 		}

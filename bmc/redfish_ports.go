@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/schemas"
 )
 
 // Port is an Ethernet port of a machine.
@@ -31,7 +31,7 @@ func (r *redfish) ports(ctx context.Context, system, chassis *resource) ([]Port,
 	}
 	var foreign []string // an iLO also lists these ports as Ethernet interfaces of the system
 	for _, card := range cards {
-		for _, link := range []common.Link{card.Ports, card.NetworkPorts, card.NetworkDeviceFunctions} {
+		for _, link := range []schemas.Link{card.Ports, card.NetworkPorts, card.NetworkDeviceFunctions} {
 			all, err := r.optionalMembers(ctx, link)
 			if err != nil {
 				return nil, err
@@ -61,7 +61,7 @@ func foreignAddresses(ports []*resource) (macs []string) {
 func addPorts(ports []Port, card string, found []*resource) []Port {
 	for _, p := range found {
 		about := strings.ToLower(card + " " + p.ID + " " + p.Name + " " + p.Description)
-		if p.EthernetInterfaceType == "Virtual" || p.Status.State == common.AbsentState || strings.Contains(about, "usb") || strings.Contains(about, "tomanager") {
+		if p.EthernetInterfaceType == "Virtual" || p.Status.State == schemas.AbsentState || strings.Contains(about, "usb") || strings.Contains(about, "tomanager") {
 			continue
 		}
 		port := Port{ID: printable(p.ID), MAC: p.mac(), Up: p.LinkStatus == "LinkUp" || p.LinkStatus == "Up"}

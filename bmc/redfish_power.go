@@ -8,13 +8,11 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/stmcginnis/gofish/common"
 )
 
 // resetAction is the action of a computer system for all changes of the power.
 type resetAction struct {
-	common.ActionTarget
+	Target  string
 	Allowed []string `json:"ResetType@Redfish.AllowableValues"`
 	Info    string   `json:"@Redfish.ActionInfo"` // link to the allowed values
 }
@@ -108,10 +106,8 @@ func (r *redfish) command(ctx context.Context, system *resource, op Op) (used st
 
 // post sends the action. An error of the server does not show whether the BMC has executed the action.
 func (r *redfish) post(ctx context.Context, system *resource, resetType string) error {
-	system.SetClient(r.library(ctx))
-	err := system.withETags(append([]string{""}, system.etags()...), func() error {
-		return system.Post(system.Actions.Reset.Target, map[string]string{"ResetType": resetType})
-	})
+	action := request{method: http.MethodPost, link: system.Actions.Reset.Target, body: map[string]string{"ResetType": resetType}}
+	err := r.withETags(ctx, append([]string{""}, system.etags()...), action)
 	if f, ok := errors.AsType[*failure](err); errors.Is(err, errLost) || ok && f.status >= http.StatusInternalServerError && !f.busy() {
 		return fmt.Errorf("%w; %w whether %q was executed", err, errUnknown, r.op)
 	}

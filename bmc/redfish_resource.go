@@ -11,54 +11,54 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/schemas"
 )
 
-// This file reads and changes Redfish resources with the package common of gofish. The packages with the complete schemas
-// are not used: see docs/dependencies.md.
+// This file reads and changes Redfish resources. gofish parses their links and collections: see DESIGN.md.
 
 // maxMembers limits the members and the pages of a collection.
 const maxMembers = 64
 
 // resource has the needed properties of all types of Redfish resources.
 type resource struct {
-	common.Entity
-	link       string          // from which the resource was read
-	headerETag string          // of the HTTP header
-	ETag       string          `json:"@odata.etag"`
-	Settings   common.Settings `json:"@Redfish.Settings"`
+	link       string // from which the resource was read
+	headerETag string // of the HTTP header
+	ETag       string `json:"@odata.etag"`
+	ID         string `json:"Id"`
+	Name       string
+	Settings   struct{ SettingsObject schemas.Link } `json:"@Redfish.Settings"`
 	Status     struct {
-		State                common.State
-		Health, HealthRollup common.Health
+		State                schemas.State
+		Health, HealthRollup schemas.Health
 		Conditions           []logEntry
 	}
 	Links struct {
-		Sessions           common.Link
-		Chassis, ManagedBy common.Links
+		Sessions           schemas.Link
+		Chassis, ManagedBy schemas.Links
 
-		ManagerProvidingService, ManagerInChassis common.Link
-		ManagerForServers, ComputerSystems        common.Links
+		ManagerProvidingService, ManagerInChassis schemas.Link
+		ManagerForServers, ComputerSystems        schemas.Links
 	}
 
-	Systems, Chassis, UpdateService, Managers common.Link // of the service root
+	Systems, Chassis, UpdateService, Managers schemas.Link // of the service root
 
 	// Of a computer system, a chassis or a manager.
 	SystemType, PowerState                                               string
 	Manufacturer, Model, SerialNumber, SKU, BiosVersion, FirmwareVersion string
 	Boot                                                                 override
 	LocationIndicatorActive                                              *bool
-	IndicatorLED                                                         common.IndicatorLED
-	EthernetInterfaces, NetworkAdapters                                  common.Link
+	IndicatorLED                                                         schemas.IndicatorLED
+	EthernetInterfaces, NetworkAdapters                                  schemas.Link
 	Actions                                                              struct {
 		Reset resetAction `json:"#ComputerSystem.Reset"`
 	}
 
 	// For the selection of the computer system.
 	UUID, ServiceEntryPointUUID, ManagerType, ChassisType string
-	Bios                                                  common.Link
+	Bios                                                  schemas.Link
 
 	// For the event log.
-	LogServices, Entries common.Link
+	LogServices, Entries schemas.Link
 	LogEntryType         string
 
 	// Of a network port.
@@ -70,7 +70,7 @@ type resource struct {
 		AssociatedMACAddresses          []string
 	}
 
-	Ports, NetworkPorts, NetworkDeviceFunctions common.Link // of a network card
+	Ports, NetworkPorts, NetworkDeviceFunctions schemas.Link // of a network card
 
 	accountProperties
 
@@ -81,12 +81,9 @@ type resource struct {
 }
 
 // isAt reports whether a link leads to the resource.
-func (r *resource) isAt(link common.Link) bool {
+func (r *resource) isAt(link schemas.Link) bool {
 	return path.Clean(link.String()) == path.Clean(r.link)
 }
-
-// SetETag receives the header from the library.
-func (r *resource) SetETag(tag string) { r.headerETag = tag }
 
 // etags returns the values for If-Match in the order of the attempts. "" stands for a request without the header. BMCs
 // refuse their own ETags in many ways: a web server has added -gzip, a weak ETag must be strong, or must have no quotes.
@@ -110,38 +107,30 @@ func (r *resource) etags() []string {
 	return append(all, "*", "")
 }
 
-// libraryClient gives the requests of the library to a session. The library calls only the methods below.
+// libraryClient gives the requests of the library to a session. For a collection, the library calls only Get.
 type libraryClient struct {
-	common.Client
-	send func(request) (*http.Response, error)
+	schemas.Client
+	get func(link string) (*http.Response, error)
 }
 
-func (c libraryClient) Get(link string) (*http.Response, error) {
-	return c.send(request{method: http.MethodGet, link: link})
+func (c libraryClient) Get(link string) (*http.Response, error) { return c.get(link) }
+
+func (w *wire) library(ctx context.Context) schemas.Client {
+	return libraryClient{get: func(link string) (*http.Response, error) { return w.getObject(ctx, link) }}
 }
 
-func (c libraryClient) PatchWithHeaders(link string, body any, header map[string]string) (*http.Response, error) {
-	return c.send(request{method: http.MethodPatch, link: link, body: body, header: header})
-}
-
-func (c libraryClient) PostWithHeaders(link string, body any, header map[string]string) (*http.Response, error) {
-	return c.send(request{method: http.MethodPost, link: link, body: body, header: header})
-}
-
-func (w *wire) library(ctx context.Context) common.Client {
-	return libraryClient{send: func(r request) (*http.Response, error) {
-		resp, err := w.do(ctx, r)
-		if err != nil || r.method != http.MethodGet {
-			return resp, err
-		}
-		// The library crashes if the body is null, so the body must be an object.
-		content, _ := io.ReadAll(resp.Body) // from memory
-		if text := strings.TrimSpace(string(content)); !strings.HasPrefix(text, "{") || !json.Valid(content) {
-			return nil, fmt.Errorf("the answer of %s for %s %w", w.addr, printable(r.link), errNoJSON)
-		}
-		resp.Body = io.NopCloser(strings.NewReader(string(content)))
-		return resp, nil
-	}}
+// getObject reads a link, and refuses an answer that is not a JSON object, such as null.
+func (w *wire) getObject(ctx context.Context, link string) (*http.Response, error) {
+	resp, err := w.do(ctx, request{method: http.MethodGet, link: link})
+	if err != nil {
+		return nil, err
+	}
+	content, _ := io.ReadAll(resp.Body) // from memory
+	if text := strings.TrimSpace(string(content)); !strings.HasPrefix(text, "{") || !json.Valid(content) {
+		return nil, fmt.Errorf("the answer of %s for %s %w", w.addr, printable(link), errNoJSON)
+	}
+	resp.Body = io.NopCloser(strings.NewReader(string(content)))
+	return resp, nil
 }
 
 var errNoJSON = errors.New("is not a JSON object")
@@ -158,11 +147,16 @@ func (r *resource) UnmarshalJSON(data []byte) error {
 
 // get reads a resource.
 func (w *wire) get(ctx context.Context, link string) (*resource, error) {
-	r, err := common.GetObject[resource](w.library(ctx), link)
-	if err == nil {
-		r.link = link
+	resp, err := w.getObject(ctx, link)
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+	defer resp.Body.Close()
+	r := &resource{link: link, headerETag: resp.Header.Get("ETag")}
+	if err := json.NewDecoder(resp.Body).Decode(r); err != nil {
+		return nil, err
+	}
+	return r, nil
 }
 
 // decode reads a JSON object into value, and returns the header of the answer. Properties with a wrong type are left out.
@@ -184,7 +178,7 @@ func (w *wire) decode(ctx context.Context, r request, value any) (http.Header, e
 // memberLinks reads the links of a collection.
 func (w *wire) memberLinks(ctx context.Context, link string) (all []string, _ error) {
 	for pages := 0; link != ""; pages++ {
-		page, err := common.GetCollection(w.library(ctx), link)
+		page, err := schemas.GetCollection(w.library(ctx), link)
 		if err != nil {
 			return nil, err
 		}
@@ -215,15 +209,17 @@ func (w *wire) members(ctx context.Context, link string) (all []*resource, _ err
 
 // patch changes properties of a resource.
 func (w *wire) patch(ctx context.Context, r *resource, properties any) error {
-	r.SetClient(w.library(ctx))
-	return r.withETags(r.etags(), func() error { return r.Patch(r.link, properties) })
+	return w.withETags(ctx, r.etags(), request{method: http.MethodPatch, link: r.link, body: properties})
 }
 
 // withETags sends a request with each ETag, until the BMC accepts the precondition. A request with a failed precondition has no effect.
-func (r *resource) withETags(tags []string, send func() error) (err error) {
+func (w *wire) withETags(ctx context.Context, tags []string, r request) (err error) {
 	for _, tag := range tags {
-		r.Entity.SetETag(tag)
-		err = send()
+		r.header = nil
+		if tag != "" {
+			r.header = map[string]string{"If-Match": tag}
+		}
+		_, err = w.do(ctx, r) // the body is in memory
 		f, ok := errors.AsType[*failure](err)
 		if !ok || f.status != http.StatusPreconditionFailed && f.status != http.StatusPreconditionRequired && !f.says("PreconditionFailed", "PreconditionRequired") {
 			break

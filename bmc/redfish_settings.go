@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/schemas"
 
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
@@ -187,9 +187,9 @@ func (r *redfish) setLight(ctx context.Context, at *resource) error {
 			return now.LocationIndicatorActive != nil && *now.LocationIndicatorActive == on
 		})
 	}
-	states := []common.IndicatorLED{common.OffIndicatorLED}
+	states := []schemas.IndicatorLED{schemas.OffIndicatorLED}
 	if on {
-		states = []common.IndicatorLED{common.BlinkingIndicatorLED, common.LitIndicatorLED}
+		states = []schemas.IndicatorLED{schemas.BlinkingIndicatorLED, schemas.LitIndicatorLED}
 	}
 	for _, state := range states {
 		if at.IndicatorLED != "" && (errors.Is(err, errNoLight) || declined(err)) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/schemas"
 
 	"github.com/clustervision/luna/internal/text/released"
 )
@@ -95,7 +95,7 @@ func (r *redfish) hosts(ctx context.Context, links []string) (hosts []*resource,
 		case s.SystemType != "" && s.SystemType != "Physical":
 		case s.Actions.Reset.Target != "" && (s.Boot.Enabled != "" || s.Bios != ""):
 			hosts = append(hosts, s)
-		case s.PowerState == "" || s.Status.State == common.AbsentState:
+		case s.PowerState == "" || s.Status.State == schemas.AbsentState:
 			err = fmt.Errorf("%s does not describe %s", r.addr, printable(link))
 		}
 		if err != nil && !temporary(unreadable) {

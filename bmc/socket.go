@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"github.com/bougou/go-ipmi/pkg/crypto"
 	"github.com/bougou/go-ipmi/pkg/types"
@@ -28,6 +29,10 @@ const (
 
 // Dial implements the library's proxy.Dialer. So the library uses an existing connection, which also supports IPv6.
 func (s *socket) Dial(string, string) (net.Conn, error) { return s, nil }
+
+// SetDeadline limits only the wait for an answer. The library leaves the deadline of its last request in place, and a
+// console still writes to the socket long after that.
+func (s *socket) SetDeadline(t time.Time) error { return s.SetReadDeadline(t) }
 
 // Write sends a packet.
 func (s *socket) Write(packet []byte) (int, error) {

@@ -203,98 +203,6 @@ components:
           format: ip
           type: string
       type: object
-    AdmitReply:
-      additionalProperties: false
-      properties:
-        ca:
-          description: certificate of the CA in PEM
-          type: string
-        certificate:
-          description: certificate of the new head in PEM
-          type: string
-        cluster:
-          description: UUID of the cluster
-          type: string
-        generation:
-          description: number of restores and recoveries of the cluster
-          format: int64
-          minimum: 0
-          type: integer
-        gossip:
-          description: gossip addresses of members
-          items:
-            type: string
-          type:
-            - array
-            - "null"
-        gossip_key:
-          contentEncoding: base64
-          type: string
-        index:
-          description: index in the Raft log; the state at this index contains the new head
-          format: int64
-          minimum: 0
-          type: integer
-      required:
-        - certificate
-        - ca
-        - gossip_key
-        - cluster
-        - gossip
-        - index
-      type: object
-    AdmitRequest:
-      additionalProperties: false
-      properties:
-        address:
-          format: ip
-          type: string
-        addresses:
-          items:
-            type: string
-          type:
-            - array
-            - "null"
-        csr:
-          description: certificate signing request in PEM
-          type: string
-        format:
-          description: newest Raft log format supported by the new head; 1 by default
-          format: int64
-          type: integer
-        invite_id:
-          type: string
-        name:
-          type: string
-        ports:
-          $ref: "#/components/schemas/Ports"
-        protocol:
-          description: version of the protocol between heads
-          format: int64
-          type: integer
-        secret:
-          type: string
-        time:
-          description: clock of the new head
-          format: date-time
-          type: string
-        version:
-          type: string
-        witness:
-          description: the new head only votes, holds no images and serves no nodes
-          type: boolean
-      required:
-        - invite_id
-        - secret
-        - name
-        - address
-        - addresses
-        - ports
-        - version
-        - protocol
-        - time
-        - csr
-      type: object
     Adoption:
       additionalProperties: false
       type: object
@@ -327,19 +235,6 @@ components:
           description: "draft to try in place of the newest one: its ID, or the beginning"
           maxLength: 64
           type: string
-      type: object
-    Applied:
-      additionalProperties: false
-      properties:
-        index:
-          format: int64
-          minimum: 0
-          type: integer
-        result:
-          $ref: "#/components/schemas/Result"
-      required:
-        - index
-        - result
       type: object
     ArmedNodes:
       additionalProperties: false
@@ -1296,21 +1191,6 @@ components:
             - array
             - "null"
       type: object
-    ConsoleOutput:
-      additionalProperties: false
-      properties:
-        last:
-          description: time of the last output
-          format: date-time
-          type: string
-        text:
-          contentEncoding: base64
-          description: bytes from the serial port
-          type: string
-      required:
-        - last
-        - text
-      type: object
     Credential:
       additionalProperties: false
       properties:
@@ -1898,16 +1778,6 @@ components:
         - evidence
         - remedies
       type: object
-    Fresh:
-      additionalProperties: false
-      properties:
-        index:
-          format: int64
-          minimum: 0
-          type: integer
-      required:
-        - index
-      type: object
     Group:
       additionalProperties: false
       properties:
@@ -2404,28 +2274,6 @@ components:
           description: "share of the DHCP networks and polled switches, relative to the weights of the remaining heads: 1 to 100; 1 by default"
           format: int64
           type: integer
-      type: object
-    HeadLog:
-      additionalProperties: false
-      properties:
-        change:
-          format: int64
-          minimum: 0
-          type: integer
-        journal:
-          type: string
-        no_journal:
-          type: string
-        recent:
-          type: string
-        system:
-          type: string
-      required:
-        - system
-        - recent
-        - journal
-        - no_journal
-        - change
       type: object
     HeadStatus:
       additionalProperties: false
@@ -4613,27 +4461,6 @@ components:
         - confport
         - node
       type: object
-    Ports:
-      additionalProperties: false
-      properties:
-        api:
-          format: int64
-          type: integer
-        gossip:
-          format: int64
-          type: integer
-        http:
-          format: int64
-          type: integer
-        raft:
-          format: int64
-          type: integer
-      required:
-        - api
-        - raft
-        - gossip
-        - http
-      type: object
     PowerResult:
       additionalProperties: false
       properties:
@@ -4959,17 +4786,6 @@ components:
         - missing
         - revoked
         - credential
-      type: object
-    Result:
-      additionalProperties: false
-      properties:
-        entry:
-          format: int64
-          minimum: 0
-          type: integer
-        error:
-          $ref: "#/components/schemas/Error"
-        value: {}
       type: object
     Rotation:
       additionalProperties: false

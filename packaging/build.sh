@@ -13,7 +13,7 @@ description=${1:?usage: build.sh DESCRIPTION DIRECTORY} dist=${2:?usage: build.s
 cd "$(dirname "$0")"/..
 # nfpm is not in go.mod, because nfpm depends on about 100 modules that Luna does not need. Dependencies of version 2.44
 # and later are not available.
-nfpm="${GO:=go} run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.43.4"
+nfpm="${GO:=go} run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1"
 
 SOURCE_DATE_EPOCH=$(packaging/describe.sh time)
 date=$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S)

@@ -15,7 +15,7 @@ import (
 var update = flag.Bool("update", false, "write the list of metrics in docs/reference/monitoring.md anew")
 
 // description matches the text of a [prometheus.Desc], which has no exported fields.
-var description = regexp.MustCompile(`fqName: "(luna_\w+)", help: "(.*)", constLabels: \{\}, variableLabels: \{([^}]*)\}`)
+var description = regexp.MustCompile(`fqName: "(luna_\w+)", help: "(.*)", unit: "", constLabels: \{\}, variableLabels: \{([^}]*)\}`)
 
 // TestTheFileOfMetrics verifies that docs/reference/monitoring.md lists all metrics.
 func TestTheFileOfMetrics(t *testing.T) {

@@ -1,5 +1,5 @@
 module github.com/pion/webrtc/v4
 
-go 1.24
+go 1.27.0
 
 require github.com/pion/logging v0.2.4
