@@ -199,10 +199,11 @@ var linkNumber = lazyregexp.New(`^([0-35789]|[46]-|[0-9]{2,}|[0-9a-f]{4})-?$`)
 
 // splitInterfaceKey splits INTERFACE.FIELD. The field is "" if the key names only an interface.
 func splitInterfaceKey(key, sign string) (iface, field string) {
-	if dot := strings.LastIndexByte(key, '.'); dot > 0 && !linkNumber.MatchString(key[dot+1:]+sign) {
-		return key[:dot], key[dot+1:]
+	iface, field, found := strings.CutLast(key, ".")
+	if !found || iface == "" || linkNumber.MatchString(field+sign) {
+		return key, ""
 	}
-	return key, ""
+	return iface, field
 }
 
 // interfaceKeys are the keys of an interface that are no settings.

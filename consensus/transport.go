@@ -122,11 +122,11 @@ func (t *transport) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 
 // splitServer splits an address of ServerAddr into name and address.
 func splitServer(server raft.ServerAddress) (name, addr string, err error) {
-	i := strings.LastIndexByte(string(server), '@')
-	if i <= 0 {
+	name, addr, found := strings.CutLast(string(server), "@")
+	if !found || name == "" {
 		return "", "", fmt.Errorf("not dialing %s: the name of the head is not known", server)
 	}
-	return string(server[:i]), string(server[i+1:]), nil
+	return name, addr, nil
 }
 
 // EncodePeer returns the address without a name. raft writes the result to messages and to disk,

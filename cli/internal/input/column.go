@@ -251,11 +251,11 @@ func (c choice) names(title string) bool {
 func (o *TableOptions) parseChoices() error {
 	o.fields, o.choices = tableFields(o.Interfaces), nil
 	for _, text := range o.Columns {
-		at := strings.LastIndexByte(text, '=')
-		if at < 1 {
+		title, field, found := strings.CutLast(text, "=")
+		if !found || title == "" {
 			return BadFile("--column '%s': write TITLE=FIELD, such as 'LAN2 MAC=mac', or TITLE= to skip a column", text)
 		}
-		c, target := choice{title: strings.TrimSpace(text[:at])}, strings.TrimSpace(text[at+1:])
+		c, target := choice{title: strings.TrimSpace(title)}, strings.TrimSpace(field)
 		if meant := (&TableOptions{fields: o.fields, Interfaces: o.Interfaces}).meaning(target); meant.rank == certain && meant.key != "" {
 			c.key = meant.key
 		} else if target != "" {
