@@ -36,6 +36,11 @@ if [ ! -d "$goroot" ]; then
 	mv -T "$goroot.incomplete" "$goroot"
 fi
 
+# The Node.js of Debian is too old, so this machine installs the type checker for the targets that lint.
+for target; do
+	case $target in check | lint | suites) test/typescript/tsc.sh --version >/dev/null ;; esac
+done
+
 # Podman lowers its own limit to pid_max.
 processes=$(ulimit -Hu | sed /unlimited/d | sort -n - /proc/sys/kernel/pid_max | sed -n 1p)
 options=(

@@ -43,6 +43,6 @@ for file in "${javascript[@]}"; do
 		status=1
 	fi
 done
-tsc --allowJs --noEmit --strict --noUnusedLocals --noUnusedParameters --skipLibCheck --target es2022 "${javascript[@]}" || status=1
+test/typescript/tsc.sh --allowJs --noEmit --strict --noUnusedLocals --noUnusedParameters --skipLibCheck --target es2022 "${javascript[@]}" || status=1
 echo "lint: checked ${#python[@]} Python files, ${#shell[@]} shell scripts and ${#javascript[@]} JavaScript files"
 exit $status

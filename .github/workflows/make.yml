@@ -31,6 +31,9 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false # the caches belong to root
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: xargs sudo env "PATH=$PATH" make CONTAINER=podman "PACKAGES=$PACKAGES" "TAG=$TAG" <<<"$ARGUMENTS"
         shell: bash
         timeout-minutes: 345 # leaves time for the upload before the limit of six hours

@@ -54,7 +54,6 @@ supported() { [ "$system" = debian-12 ] || [ "$system" = debian-13 ]; }
 # ifupdown, network-manager,
 # netplan.io                    check the network configuration of nodes
 # ansible-core                  runs the Ansible collection
-# node-typescript               checks the types in the scripts of the web page
 # chromium                      shows the web page (test/browser)
 # prometheus                    scrapes the heads; has promtool, which checks metrics and alert rules
 # sbsigntool, openssl           sign UEFI programs with test keys
@@ -65,11 +64,11 @@ supported() { [ "$system" = debian-12 ] || [ "$system" = debian-13 ]; }
 docs="mkdocs python3-markdown-it"
 build="make git ca-certificates"
 demo="$build qemu-system-x86 ipxe-qemu ipxe mmdebstrap iproute2 util-linux"
-lint="$build flake8 mypy shellcheck node-typescript"
+lint="$build flake8 mypy shellcheck"
 test="$demo ovmf zstd acl attr fdisk libcap2-bin cpio aria2 openipmi ipmitool bash-completion zsh fish groff-base bsdutils
 bind9 bind9-utils isc-dhcp-server snmpd rsync openssh-client openssh-server docker-registry skopeo umoci
 e2fsprogs xfsprogs xz-utils bzip2 squashfs-tools busybox curl ifupdown network-manager netplan.io sbsigntool openssl rpm"
-packages="$test $docs flake8 mypy shellcheck node-typescript gcc libc6-dev procps dnsmasq-base lz4 bind9-dnsutils
+packages="$test $docs flake8 mypy shellcheck gcc libc6-dev procps dnsmasq-base lz4 bind9-dnsutils
 memtest86+ debian-installer-${system#debian-}-netboot-amd64 python3-sushy redfishtool dropbear-bin buildah wget sqlite3 jq vagrant vagrant-libvirt
 systemd-container checkpolicy semodule-utils libxml2-utils ansible-core chromium prometheus nginx-light pigz nftables"
 
