@@ -41,11 +41,16 @@ linters:
         - G302 # likewise
         - G404 # random numbers only spread requests over time; keys are made by crypto/rand
         - G306 # likewise
+        - G702 # G204, found by following the data
+        - G703 # G304, likewise
   exclusions:
     presets: [std-error-handling]
     rules:
       - path: _test\.go
         linters: [gosec, errcheck]
+      - path: cli/guess\.go
+        linters: [gosec]
+        text: G101 # the hints name the field password
       - path: inventory/.*\.go
         linters: [revive]
         text: exported method .*\.Validate

@@ -238,7 +238,7 @@ lint: ## run golangci-lint and actionlint (installs them), and flake8, mypy, she
 	@test/lab/deps.sh --lint
 	test/lint-scripts.sh
 	$(LESS_GC) $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-	$(LESS_GC) $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.6.2 run ./...
+	$(LESS_GC) $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0 run ./...
 
 pictures: deps build-native ## make the pictures of the README and the manual from real heads (root)
 	$(TEST) -count 1 ./test/browser -run TestPictures -update

@@ -53,7 +53,7 @@ func serve(ctx context.Context, l net.Listener, h http.Handler, idle time.Durati
 	if s.Shutdown(grace) != nil {
 		s.Close()
 	}
-	<-done
+	<-done //nolint:errcheck // http.ErrServerClosed
 	return nil
 }
 

@@ -154,7 +154,7 @@ func refuse(w http.ResponseWriter, code int, format string, args ...any) {
 func send(w http.ResponseWriter, contentType string, body []byte) {
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
-	w.Write(body) //nolint:errcheck // the client has closed the connection
+	w.Write(body) //nolint:errcheck,gosec // the client has closed the connection; no answer is HTML
 }
 
 const plain = "text/plain; charset=utf-8"

@@ -19,7 +19,7 @@ func (t *transport) checkRelease(r *http.Request) error {
 	if r.URL.Path == "/v1/backup" || t.checked.Load() {
 		return nil
 	}
-	probe, err := http.NewRequestWithContext(r.Context(), http.MethodGet, r.URL.Scheme+"://"+r.URL.Host+"/v1/head", nil)
+	probe, err := http.NewRequestWithContext(r.Context(), http.MethodGet, r.URL.Scheme+"://"+r.URL.Host+"/v1/head", nil) //nolint:gosec // the head that the user has named
 	if err != nil {
 		return err
 	}

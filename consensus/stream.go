@@ -211,7 +211,7 @@ func (s *stream) dialing(name string) *tls.Config {
 	conf := s.tls().Clone()
 	conf.MinVersion = tls.VersionTLS13
 	conf.NextProtos = s.protocols
-	conf.InsecureSkipVerify = true // VerifyConnection verifies authority, name and role
+	conf.InsecureSkipVerify = true //nolint:gosec // VerifyConnection verifies authority, name and role
 	conf.VerifyConnection = func(cs tls.ConnectionState) error {
 		if leaf := cs.PeerCertificates[0]; leaf.Subject.CommonName != name {
 			return fmt.Errorf("head %s answers at the address of head %s", leaf.Subject.CommonName, name)

@@ -118,7 +118,7 @@ func (t *Tracker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/plain")
 	w.Header()["Date"] = nil // the answers share the link of the head with the image
 	w.Header().Set("Content-Length", strconv.Itoa(len(b)))
-	_, _ = w.Write(b)
+	_, _ = w.Write(b) //nolint:gosec // not HTML
 }
 
 // announcement is a parsed announce request.

@@ -146,7 +146,7 @@ func (h *Head) Kill(tb testing.TB) {
 	_ = h.Close() // what it says of its end matters as little as after kill -9
 	h.cancel()
 	h.cancel = nil
-	<-h.done
+	<-h.done //nolint:errcheck // likewise
 }
 
 // Client returns a client for the socket of an agent.

@@ -203,7 +203,7 @@ func (k *keeper) fetch(ctx context.Context, v *inventory.ImageVersion, d swarm.D
 	go func() { done <- download.Wait(ctx) }()
 	stop := func(why error) error {
 		download.Close()
-		<-done
+		<-done //nolint:errcheck // only the result of Close
 		return why
 	}
 	refresh := time.NewTicker(sourceInterval)

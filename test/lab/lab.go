@@ -294,7 +294,7 @@ func killGroup(root string) {
 		if err != nil || filepath.Base(path) != "cgroup.procs" {
 			return nil //nolint:nilerr // a group that has gone
 		}
-		text, _ := os.ReadFile(path)
+		text, _ := os.ReadFile(path) //nolint:gosec // a file of the kernel
 		for pid := range strings.FieldsSeq(string(text)) {
 			if n, err := strconv.Atoi(pid); err == nil && n > 1 {
 				_ = syscall.Kill(n, syscall.SIGKILL)

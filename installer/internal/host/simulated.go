@@ -32,18 +32,19 @@ func (s *simulated) Run(ctx context.Context, run Script) (script.Result, error) 
 	return script.Runner{Dir: s.workDir, Env: run.Env, Console: s.Console}.Run(ctx, run.Name, run.Text)
 }
 
-func (s *simulated) Target() *root.Target                                       { return s.target }
-func (*simulated) HasTools() bool                                               { return true }
-func (*simulated) Kernel() string                                               { return "" }
-func (*simulated) Begin() error                                                 { return nil }
-func (*simulated) Connect(context.Context) error                                { return nil }
-func (*simulated) ConnectAlso(context.Context, plan.Interface) error            { return nil }
-func (*simulated) Interface() network.Interface                                 { return network.Interface{} }
-func (*simulated) Cards() []network.Card                                        { return nil }
-func (*simulated) HasCard(string) bool                                          { return true }
-func (*simulated) PreferNextCard()                                              {}
-func (*simulated) SetHostname(string)                                           {}
-func (*simulated) Shell(context.Context, string, []string) error                { return errors.ErrUnsupported }
+func (s *simulated) Target() *root.Target                            { return s.target }
+func (*simulated) HasTools() bool                                    { return true }
+func (*simulated) Kernel() string                                    { return "" }
+func (*simulated) Begin() error                                      { return nil }
+func (*simulated) Connect(context.Context) error                     { return nil }
+func (*simulated) ConnectAlso(context.Context, plan.Interface) error { return nil }
+func (*simulated) Interface() network.Interface                      { return network.Interface{} }
+func (*simulated) Cards() []network.Card                             { return nil }
+func (*simulated) HasCard(string) bool                               { return true }
+func (*simulated) PreferNextCard()                                   {}
+func (*simulated) SetHostname(string)                                {}
+func (*simulated) Shell(context.Context, string, []string) error     { return errors.ErrUnsupported }
+
 func (*simulated) SetupBMC(context.Context, plan.BMC) (bmc.Result, error)       { return bmc.Result{}, nil }
 func (*simulated) MountTmpfs(string) error                                      { return nil }
 func (*simulated) LoadModules(context.Context, []string) error                  { return errors.ErrUnsupported }

@@ -260,9 +260,9 @@ func (spec InitrdSpec) installModule(upper string, drivers *kmod.Kernel) error {
 	// The initrd has the modification times of these files. They must be the same in each build.
 	return filepath.WalkDir(module, func(path string, _ fs.DirEntry, err error) error {
 		if err == nil && strings.HasSuffix(path, ".sh") {
-			err = os.Chmod(path, 0o755)
+			err = os.Chmod(path, 0o755) //nolint:gosec // only this function has written to the directory
 		}
-		return errors.Join(err, os.Chtimes(path, epoch, epoch))
+		return errors.Join(err, os.Chtimes(path, epoch, epoch)) //nolint:gosec // likewise
 	})
 }
 

@@ -1,6 +1,7 @@
 package oci
 
 import (
+	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
@@ -53,9 +54,9 @@ func registryHandler(t *testing.T) *httputil.ReverseProxy {
 	cmd := exec.CommandContext(t.Context(), "docker-registry", "serve", dir+"/config.yml")
 	must(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() })
-	dial := func(_, _ string) (net.Conn, error) { return net.Dial("unix", dir+"/s") }
+	dial := func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", dir+"/s") }
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if c, err := dial("", ""); err == nil {
+		if c, err := dial(t.Context(), "", ""); err == nil {
 			c.Close()
 			break
 		} else if time.Now().After(deadline) {
@@ -64,7 +65,7 @@ func registryHandler(t *testing.T) *httputil.ReverseProxy {
 	}
 	return &httputil.ReverseProxy{
 		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "registry" },
-		Transport: &http.Transport{Dial: dial, DisableKeepAlives: true}, ErrorLog: log.New(io.Discard, "", 0),
+		Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}, ErrorLog: log.New(io.Discard, "", 0),
 	}
 }
 

@@ -129,7 +129,7 @@ func checkRedirect(r *http.Request, via []*http.Request) error {
 		return fmt.Errorf("the registry redirects more than %d times", maxRedirects)
 	}
 	host := r.URL.Hostname()
-	if host == via[0].URL.Hostname() || !addressRE.MatchString(host) { //nolint:gosec // via has the first request
+	if host == via[0].URL.Hostname() || !addressRE.MatchString(host) {
 		return nil
 	}
 	if a, err := netip.ParseAddr(host); err == nil && a.WithZone("").IsGlobalUnicast() && !a.IsPrivate() {
