@@ -97,6 +97,16 @@ func TestRequestLimits(t *testing.T) {
 	}
 }
 
+// TestLastValueOfKeyCounts verifies that a request may repeat a key, as in all releases.
+func TestLastValueOfKeyCounts(t *testing.T) {
+	const repeated = `{"object":"colour","object":"node","name":"a","newname":"b"}`
+	const plain = `{"object":"node","name":"a","newname":"b"}`
+	got, want := request(t, "POST", "/v1/rename", repeated, nil), request(t, "POST", "/v1/rename", plain, nil)
+	if got.Text != want.Text || !strings.Contains(want.Text, "does not exist") {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 // TestCrossSiteRequestsAreRefused verifies that web pages of foreign sites cannot use the API. A browser sends the
 // client certificate with the requests of every page.
 func TestCrossSiteRequestsAreRefused(t *testing.T) {
