@@ -50,7 +50,7 @@ func (c *cluster) operate(ctx context.Context, rounds int) error {
 	if err := c.setUp(ctx); err != nil {
 		return err
 	}
-	if err := c.whole(ctx, "add all nodes", fmt.Sprintf("node add r1[000001-%06d] -g compute", c.nodes-1), 0, longPause); err != nil {
+	if err := c.whole(ctx, "add all nodes", fmt.Sprintf("node add r1[000001-%06d] -g compute", c.nodes-1), 0, longPause, 1); err != nil {
 		return err
 	}
 	if err := c.singles(ctx, rounds); err != nil {
@@ -60,43 +60,58 @@ func (c *cluster) operate(ctx context.Context, rounds int) error {
 		name, command string
 		goal          float64
 		pause         time.Duration
+		runs          int // only an operation that changes nothing can be repeated
 	}{
-		{"list as JSON", "node list -o json", linear, shortPause},
-		{"export as YAML", "export -f all.yaml", linear, shortPause},
-		{"export as JSON", "export -o json -f all.json", linear, shortPause},
-		{"apply unchanged YAML", "apply -f all.yaml", linear, shortPause},
-		{"apply unchanged JSON", "apply -f all.json", linear, shortPause},
-		{"backup", "cluster backup all.backup", 0, shortPause},
-		{"change all nodes", "node set %compute comment=all", 0, longPause},
-		{"apply with all nodes changed", "apply -f all.yaml", linear, longPause},
-		{"delete all nodes", "node delete %compute", 0, longPause},
-		{"apply with all nodes new", "apply -f all.yaml", linear, longPause},
-		{"restart one head", "restart", 0, longPause},
+		{"list as JSON", "node list -o json", linear, shortPause, 3},
+		{"export as YAML", "export -f all.yaml", linear, shortPause, 3},
+		{"export as JSON", "export -o json -f all.json", linear, shortPause, 3},
+		{"apply unchanged YAML", "apply -f all.yaml", linear, shortPause, 3},
+		{"apply unchanged JSON", "apply -f all.json", linear, shortPause, 3},
+		{"backup", "cluster backup all.backup", 0, shortPause, 1},
+		{"change all nodes", "node set %compute comment=all", 0, longPause, 1},
+		{"apply with all nodes changed", "apply -f all.yaml", linear, longPause, 1},
+		{"delete all nodes", "node delete %compute", 0, longPause, 1},
+		{"apply with all nodes new", "apply -f all.yaml", linear, longPause, 1},
+		{"restart one head", "restart", 0, longPause, 1},
 	} {
-		if err := c.whole(ctx, o.name, o.command, o.goal, o.pause); err != nil {
+		if err := c.whole(ctx, o.name, o.command, o.goal, o.pause, o.runs); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// whole measures an operation on all nodes, until every head has the result.
-func (c *cluster) whole(ctx context.Context, name, command string, goal float64, pause time.Duration) error {
-	r, err := c.measure(pause, func() error {
-		if err := c.do(ctx, command); err != nil {
+// whole records the median of an operation on all nodes.
+func (c *cluster) whole(ctx context.Context, name, command string, goal float64, pause time.Duration, runs int) error {
+	var all []result
+	for range runs {
+		r, err := c.measure(pause, func() error { return c.doEverywhere(ctx, command) })
+		if err != nil {
 			return err
 		}
-		return site.Until(ctx, 10*time.Minute, "every head is up to date", func() error {
-			for _, h := range c.Heads { // a head answers a change after all earlier changes
-				if _, err := h.Luna(ctx, "osimage", "set", "compute", "kernver=6.1"); err != nil {
-					return err
-				}
+		all = append(all, r)
+	}
+	median := medianOf(all)
+	for _, r := range all {
+		median.headMB, median.cliMB = max(median.headMB, r.headMB), max(median.cliMB, r.cliMB)
+	}
+	c.record(name, goal, median)
+	return nil
+}
+
+// doEverywhere runs an operation, and waits until every head has the result.
+func (c *cluster) doEverywhere(ctx context.Context, command string) error {
+	if err := c.do(ctx, command); err != nil {
+		return err
+	}
+	return site.Until(ctx, 10*time.Minute, "every head is up to date", func() error {
+		for _, h := range c.Heads { // a head answers a change after all earlier changes
+			if _, err := h.Luna(ctx, "osimage", "set", "compute", "kernver=6.1"); err != nil {
+				return err
 			}
-			return nil
-		})
+		}
+		return nil
 	})
-	c.record(name, goal, r)
-	return err
 }
 
 // singles records the median of each operation on one object. The mean of all these operations also contains rare work, such as
