@@ -18,16 +18,14 @@ import (
 // serviceState is the state of the agent, also before the agent has read its data.
 type serviceState struct{ agent atomic.Pointer[agent.Agent] }
 
-func (s *serviceState) readiness() (ready bool, status string) {
-	if a := s.agent.Load(); a != nil {
-		return a.Readiness()
-	}
-	return false, "reads its data"
-}
-
-func (s *serviceState) isResponsive() bool {
+// read looks up the agent once, so that all results describe the same stage of the start.
+func (s *serviceState) read() (ready, responsive bool, status string) {
 	a := s.agent.Load()
-	return a != nil && a.Responsive()
+	if a == nil {
+		return false, false, "reads its data"
+	}
+	ready, status = a.Readiness()
+	return ready, a.Responsive(), status
 }
 
 // notify reports the readiness, the status and the watchdog signal of the agent to systemd (sd_notify(3)). notify
@@ -46,7 +44,7 @@ func notify(ctx context.Context, state *serviceState, log *slog.Logger) {
 	}
 	ready, status, lastWatchdog := false, "", time.Time{}
 	for {
-		agentReady, newStatus := state.readiness()
+		agentReady, responsive, newStatus := state.read()
 		if newStatus != status && !send("STATUS="+newStatus) {
 			return // no service manager
 		}
@@ -57,7 +55,7 @@ func notify(ctx context.Context, state *serviceState, log *slog.Logger) {
 		case !ready:
 			send("EXTEND_TIMEOUT_USEC=30000000") // the head loads the local state, or receives newer changes
 		}
-		if watchdog > 0 && time.Since(lastWatchdog) > watchdog/3 && state.isResponsive() {
+		if watchdog > 0 && time.Since(lastWatchdog) > watchdog/3 && responsive {
 			lastWatchdog = time.Now()
 			send(daemon.SdNotifyWatchdog)
 		}
