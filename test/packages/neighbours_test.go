@@ -127,12 +127,15 @@ func (h virtualHead) number(command string) int {
 
 func (h virtualHead) nodesUp() int { return h.number("luna node list up -o plain | grep -c ^node") }
 
-// overflows returns table_fulls of IPv4. The machine has one CPU.
-func (h virtualHead) overflows() int64 {
-	counters := strings.Fields(h.run("cat /proc/net/stat/arp_cache"))
-	n, err := strconv.ParseInt(counters[len(counters)-1], 16, 64)
-	must(h.t, err)
-	return n
+// overflows returns table_fulls of IPv4. The file has a heading, and a line for each CPU that the machine can have.
+func (h virtualHead) overflows() (sum int64) {
+	for line := range strings.Lines(h.run("tail -n +2 /proc/net/stat/arp_cache")) {
+		counters := strings.Fields(line)
+		n, err := strconv.ParseInt(counters[len(counters)-1], 16, 64)
+		must(h.t, err)
+		sum += n
+	}
+	return sum
 }
 
 // doctor returns the output of luna doctor, also if it finds a problem.
