@@ -74,20 +74,29 @@ func bootstrap(ctx context.Context, m *mesh.Mesh) error {
 // false. No remote head exists yet, and the command can use the newest format.
 func insist(ctx context.Context, m *mesh.Mesh, c inventory.Command, done func() bool) bool {
 	for {
-		changed := m.Changed()
+		leader := m.Peer.LeaderChanged()
+		// An attempt can take effect after its timeout, and the command must not be applied twice.
+		_, err := m.Peer.Barrier(ctx)
+		if err == nil && !done() {
+			attempt(ctx, m, c)
+		}
 		if done() {
 			return true
 		}
-		res, err := m.ProposeFormat(ctx, m.ForPerson(), c, inventory.FormatVersion)
-		if err == nil {
-			err = res.Into(nil)
-		}
-		if err != nil && ctx.Err() == nil {
-			m.Log.Warn("cluster not created yet", "err", err)
-		}
-		if !mesh.Wait(ctx, changed, time.Second) {
+		if !mesh.Wait(ctx, leader, time.Second) {
 			return false
 		}
+	}
+}
+
+// attempt proposes the first command of a cluster once, and logs a failure.
+func attempt(ctx context.Context, m *mesh.Mesh, c inventory.Command) {
+	res, err := m.ProposeFormat(ctx, m.ForPerson(), c, inventory.FormatVersion)
+	if err == nil {
+		err = res.Into(nil)
+	}
+	if err != nil && ctx.Err() == nil {
+		m.Log.Warn("cluster not created yet", "err", err)
 	}
 }
 
@@ -96,7 +105,7 @@ func insist(ctx context.Context, m *mesh.Mesh, c inventory.Command, done func() 
 func adopt(ctx context.Context, m *mesh.Mesh, id *identity.Identity) bool {
 	done := func() bool {
 		c, ok := m.View().Cluster()
-		return ok && c.Generation == id.Generation
+		return ok && c.Generation >= id.Generation // an earlier release may have repeated the command
 	}
 	if id.Adopt.Backup != "" {
 		if err := load(ctx, m, filepath.Join(m.Config.DataDir, id.Adopt.Backup)); err != nil {
