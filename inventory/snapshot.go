@@ -3,6 +3,8 @@ package inventory
 import (
 	"bufio"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -66,40 +68,48 @@ func (inv *Inventory) WriteTo(w io.Writer) (int64, error) {
 	return n.n, b.Flush()
 }
 
+// singlePass has the rules of encoding/json, but not its errors, for which a decoder checks the syntax of each value in a separate pass.
+var singlePass = jsonv2.JoinOptions(json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
+
 // Read returns the state in a snapshot of WriteTo.
 func Read(r io.Reader) (*Inventory, error) {
-	dec := json.NewDecoder(bufio.NewReaderSize(r, 1<<16))
-	var h header
-	if err := dec.Decode(&h); err != nil {
+	inv, err := readSnapshot(bufio.NewReaderSize(r, 1<<16))
+	if err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
+	}
+	return inv, nil
+}
+
+func readSnapshot(r io.Reader) (*Inventory, error) {
+	dec := jsontext.NewDecoder(r, singlePass)
+	var h header
+	if err := jsonv2.UnmarshalDecode(dec, &h); err != nil {
+		return nil, err
 	}
 	if h.Format != snapshotFormat {
-		return nil, fmt.Errorf("read snapshot: the data is %q, not %s", h.Format, snapshotFormat)
+		return nil, fmt.Errorf("the data is %q, not %s", h.Format, snapshotFormat)
 	}
 	if err := checkFormat(h.Version); err != nil {
-		return nil, fmt.Errorf("read snapshot: %w", err)
+		return nil, err
 	}
 	tx := Empty().Begin()
 	defer tx.Abort()
 	for {
-		start, err := dec.Token()
+		err := expectToken(dec, jsontext.BeginObject)
 		if errors.Is(err, io.EOF) {
 			return tx.Commit(h.Index), nil
-		}
-		if err == nil && start != json.Delim('{') {
-			err = fmt.Errorf("a record begins with %v", start)
 		}
 		if err == nil {
 			err = readRecord(dec, tx)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read snapshot: %w", err)
+			return nil, err
 		}
 	}
 }
 
 // readRecord reads a record after its first brace. With a struct for the record, the decoder would parse each object twice.
-func readRecord(dec *json.Decoder, tx *Tx) error {
+func readRecord(dec *jsontext.Decoder, tx *Tx) error {
 	var table string
 	if err := readMember(dec, "t", &table); err != nil {
 		return err
@@ -113,25 +123,26 @@ func readRecord(dec *json.Decoder, tx *Tx) error {
 		return fmt.Errorf("%s: %w", table, err)
 	}
 	tx.put(table, o)
-	return expectToken(dec, json.Delim('}'))
+	return expectToken(dec, jsontext.EndObject)
 }
 
-func readMember(dec *json.Decoder, name string, value any) error {
-	if err := expectToken(dec, name); err != nil {
+func readMember(dec *jsontext.Decoder, name string, value any) error {
+	if err := expectToken(dec, jsontext.String(name)); err != nil {
 		return err
 	}
-	return dec.Decode(value)
+	return jsonv2.UnmarshalDecode(dec, value)
 }
 
-func expectToken(dec *json.Decoder, want json.Token) error {
-	got, err := dec.Token()
-	if errors.Is(err, io.EOF) {
-		return io.ErrUnexpectedEOF
+// expectToken reads a token. It returns io.EOF only between two records.
+func expectToken(dec *jsontext.Decoder, want jsontext.Token) error {
+	got, err := dec.ReadToken()
+	if err != nil {
+		return err
 	}
-	if err == nil && got != want {
+	if got.Kind() != want.Kind() || got.String() != want.String() {
 		return fmt.Errorf("a record has %v in the place of %v", got, want)
 	}
-	return err
+	return nil
 }
 
 type counter struct {
