@@ -266,7 +266,9 @@ func (w *world) restore() {
 	w.must(w.commit(inventory.AdoptCluster{Head: w.head(1), Forget: true}))
 	w.join()
 	for v := range w.View().Versions() {
-		w.must(w.commit(inventory.RecordHolder{Version: v.ID, Head: "h1", Held: true}))
+		if _, kept := w.View().Version(v.ID); kept { // a version that becomes ready can displace older ones
+			w.must(w.commit(inventory.RecordHolder{Version: v.ID, Head: "h1", Held: true}))
+		}
 	}
 	w.unpublished = nil
 	w.releaseAddresses()
