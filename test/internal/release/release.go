@@ -20,7 +20,7 @@ type Release struct {
 }
 
 // All has the releases whose clusters can be upgraded head by head, the oldest first.
-var All = []Release{{"033978d", 1}, {"0b8a2b7", 8}, {"6c9c6288", 9}, {"c251b9e7", 10}}
+var All = []Release{{"033978d", 1}, {"0b8a2b7", 8}, {"6c9c6288", 9}, {"c251b9e7", 10}, {"cf4eb6f9", 11}}
 
 // Newest returns the last release. Its format is that of the present source until a stored field changes.
 func Newest() Release { return All[len(All)-1] }
