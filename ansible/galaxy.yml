@@ -1,7 +1,7 @@
 ---
 namespace: clustervision
 name: luna
-version: 2.2.0
+version: 3.0.0
 readme: README.md
 authors:
   - ClusterVision (https://github.com/clustervision)

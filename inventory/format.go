@@ -26,10 +26,14 @@ import (
 //	8: release 0b8a2b7; the fields with the tag since:"8"; root=disk
 //	9: release 2.0.0; the fields with the tag since:"9"; ssh_keys+ and ssh_keys-; the records of rollouts and of image tests
 //	10: release 2.1.0; the fields with the tag since:"10"; the settings that nodes have booted with; failed and good image versions
-//	11: the fields with the tag since:"11"; staged images; the heads keep the versions that were proven last
+//	11: release 2.2.0; the fields with the tag since:"11"; staged images; the heads keep the versions that were proven last
+//	12: the fields with the tag since:"12"; image versions contain no installer
 //
-// A released format never changes. After the release of format 11, a change of a stored field, a command or a rule needs format 12.
-const FormatVersion = 11
+// A released format never changes. After the release of format 12, a change of a stored field, a command or a rule needs format 13.
+const FormatVersion = 12
+
+// PreviousFormat is the format of the previous release. Heads of that release are upgraded one at a time.
+const PreviousFormat = 11
 
 // The first format of each rule that depends on the format of the cluster. Fields have the tag since instead.
 const (

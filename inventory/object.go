@@ -147,7 +147,7 @@ type ImageVersion struct {
 	Root    Artifact  `json:"root"`
 	Kernel  Artifact  `json:"kernel"`
 	Initrd  Artifact  `json:"initrd"`
-	// SmallInitrd contains the installer and the drivers of network cards: see package smallinitrd. Nodes boot
+	// SmallInitrd contains the drivers of network cards: see package smallinitrd. Nodes boot
 	// SmallInitrd if it exists and has the driver of their card, and else Initrd.
 	SmallInitrd Artifact `json:"small_initrd,omitzero"`
 	// CompressedRoot has the files of Root as a squashfs, for groups with root=compressed. A version has CompressedRoot if
@@ -155,13 +155,12 @@ type ImageVersion struct {
 	CompressedRoot Artifact `json:"compressed_root,omitzero" since:"7"`
 	// SecureBoot has the shim and the signed GRUB of the tree.
 	SecureBoot SignedBoot `json:"secure_boot,omitzero" since:"8"`
-	// TokenInInitrd reports whether the installer in the initrd reads the boot token from a file and connects to
-	// heads from a port below 1024. An older installer reads the token from the kernel command line and uses any
-	// port.
+	// TokenInInitrd is false if Initrd is a copy from the tree, or from release e94f7f4.
 	TokenInInitrd bool `json:"token_in_initrd,omitempty"`
-	// Features lists what the installer of the version can do. The list is empty if the version was packed while the
-	// cluster had an earlier format.
+	// Features describes the installer that releases before 3.0.0 have put into their initrds. That installer no longer runs.
 	Features []string `json:"features,omitempty" since:"3"`
+	// Compression is the best method with which the kernel can decompress an initrd: zstd or gzip. It is empty if it is unknown.
+	Compression string `json:"compression,omitempty" since:"12"`
 	// Arch is the architecture of the tree: amd64 or arm64. It is empty if it is unknown.
 	Arch string `json:"arch,omitempty" since:"8"`
 	// NoShell marks a version of a tree without dracut. Its Initrd has all network drivers, but no shell, no tools and only
