@@ -91,10 +91,7 @@ func ruleStories() []string {
 // storyLogs returns the logs of the stories in every format, because a release also contains the rules of the earlier formats.
 // The newest format gets mixtures of the stories, too.
 func storyLogs(t *testing.T) (logs [][][]byte) {
-	for format := 1; format <= inventory.FormatVersion; format++ {
-		if format == inventory.ObsoleteFormat {
-			continue
-		}
+	for _, format := range storedFormats() {
 		for _, story := range ruleStories() {
 			logs = append(logs, logOfStory(t, format, story))
 		}

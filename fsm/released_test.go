@@ -30,6 +30,15 @@ type recordedEntry struct {
 	State string
 }
 
+// storedFormats returns the formats that a log can have. No release has stored the formats 3 to 7.
+func storedFormats() []int {
+	formats := []int{1}
+	for format := 8; format <= inventory.FormatVersion; format++ {
+		formats = append(formats, format)
+	}
+	return formats
+}
+
 func logFile(format int) string { return fmt.Sprintf("testdata/v%d.log.zst", format) }
 
 // firstStoryFormat is the format of the first release that has recorded storyLogs.
@@ -50,10 +59,8 @@ func TestReleasedLogs(t *testing.T) {
 		recordSamples(t)
 	}
 	var logs logTree
-	for format := 1; format <= inventory.FormatVersion; format++ {
-		if format != inventory.ObsoleteFormat {
-			logs.add(t, logFile(format), 25)
-		}
+	for _, format := range storedFormats() {
+		logs.add(t, logFile(format), 25)
 		if format >= firstStoryFormat {
 			logs.add(t, storyFile(format), 1) // the next report can replace a wrong status
 		}

@@ -23,7 +23,7 @@ var tableSince = map[string]int{tAccount: 6, tFile: 6, tHardware: 8, tRedfish: 8
 // TestStoredFields verifies that the fields of the records and the commands of each format never change.
 func TestStoredFields(t *testing.T) {
 	for format := 1; format <= FormatVersion; format++ {
-		if format == ObsoleteFormat {
+		if format > 1 && format < 8 { // 2 is ObsoleteFormat, and no release has stored the others
 			continue
 		}
 		got, file := storedFields(format), fmt.Sprintf("testdata/format%d.txt", format)
