@@ -25,7 +25,6 @@ const module = "github.com/clustervision/luna/"
 var mayImport = map[string][]string{
 	"inventory":                 {"internal/text/selection", "internal/text/authkeys", "internal/install/disklayout", "internal/install/plan"},
 	"netguard":                  {},
-	"image":                     {"internal/image/artifact", "internal/image/initrd", "internal/image/sandbox", "internal/image/source"},
 	"pki":                       {},
 	"bmc":                       {},
 	"consensus":                 {"netguard"},
@@ -40,7 +39,7 @@ var mayImport = map[string][]string{
 	"internal/settings/lineage": {"inventory"},
 	"internal/formats/backup":   {"inventory"},
 	"internal/formats/e94f7f4":  {"inventory"},
-	"legacy":                    {"internal/text/textfile", "inventory"},
+	"legacy":                    {"internal/text/textfile", "inventory", "internal/install/plan"},
 	"internal/text/textfile":    {},
 	"dns":                       {"internal/text/textfile", "inventory", "netguard"},
 	"discovery":                 {"inventory"},
@@ -51,8 +50,8 @@ var mayImport = map[string][]string{
 	"agent/config":              {"consensus", "inventory", "netguard"},
 	"agent/disk":                {"api"},
 	"agent/identity":            {"agent/disk", "consensus", "inventory", "pki"},
-	"agent/mesh":                {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki"},
-	"agent/checks":              {"fsm", "image", "internal/image/imagecheck", "internal/settings/faults", "internal/text/textfile", "inventory"},
+	"agent/mesh":                {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki", "internal/node/nodestate"},
+	"agent/checks":              {"fsm", "internal/image/imagecheck", "internal/settings/faults", "internal/text/textfile", "inventory", "internal/image/initrd", "internal/image/source"},
 	"agent/exports":             {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
 	"agent/images":              {"internal/node/targets", "internal/node/canary", "agent/internal/boottest", "internal/install/uefica", "agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "dns", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/erasure", "internal/settings/faults", "internal/settings/lineage", "internal/image/artifact", "internal/image/initrd", "internal/image/inputs", "internal/image/kmod", "internal/image/oci", "internal/image/pkglist", "internal/image/sandbox", "internal/image/source", "internal/image/squashfs", "internal/image/imagecheck", "internal/install/plan", "internal/node/topology", "inventory", "smallinitrd", "swarm"},
 	"agent/power":               {"internal/formats/oldclient", "internal/node/maintenance", "internal/settings/present", "agent/mesh", "api", "bmc", "internal/node/nodestate", "inventory"},
@@ -66,37 +65,37 @@ var mayImport = map[string][]string{
 	"diagnosis":                 {"internal/settings/present", "internal/settings/erasure", "internal/node/canary", "api", "boot", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/install/plan", "internal/node/nodeconfig", "internal/node/nodestate", "internal/node/reach", "internal/node/reserved", "internal/node/topology", "inventory"},
 	"internal/node/reach":       {"boot", "internal/node/boothistory", "internal/node/nodestate", "internal/settings/render", "inventory"},
 	"agent/doctor":              {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "internal/install/rawip", "internal/settings/faults", "inventory"},
-	"agent/why":                 {"api", "diagnosis", "inventory"},
+	"agent/why":                 {"api", "diagnosis", "inventory", "internal/node/nodestate"},
 	"agent/status":              {"internal/node/maintenance", "internal/node/reserved", "internal/node/canary", "internal/node/nodeconfig", "agent/mesh", "api", "boot", "consensus", "dns", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/erasure", "internal/settings/faults", "internal/node/nodestate", "inventory"},
 	"agent/leader":              {"agent/mesh", "agent/status", "consensus", "inventory"},
 	"agent/membership":          {"internal/settings/faults", "agent/config", "agent/disk", "agent/identity", "agent/mesh", "agent/status", "api", "consensus", "fsm", "internal/formats/backup", "internal/formats/e94f7f4", "internal/settings/erasure", "inventory", "pki"},
 	"agent": {
 		"agent/checks", "agent/config", "agent/console", "agent/doctor", "agent/exports", "agent/identity", "agent/images", "agent/internal/boottest", "agent/leader", "agent/membership", "agent/mesh", "agent/metrics",
-		"agent/nodes", "agent/observe", "agent/power", "agent/redeploy", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "internal/formats/e94f7f4", "internal/formats/oldclient", "internal/text/hostlog", "inventory", "netguard",
+		"agent/nodes", "agent/observe", "agent/power", "agent/redeploy", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "internal/formats/e94f7f4", "internal/formats/oldclient", "internal/text/hostlog", "inventory", "netguard", "internal/node/nodestate",
 	},
 	"agent/internal/boottest": {
 		"agent/config", "agent/mesh", "api", "diagnosis", "internal/formats/backup", "internal/image/qemu", "internal/install/plan", "internal/node/boothistory",
-		"internal/node/nodeconfig", "internal/node/nodesync", "internal/settings/bootpath", "internal/settings/render", "inventory",
+		"internal/node/nodeconfig", "internal/node/nodesync", "internal/settings/bootpath", "internal/settings/render", "inventory", "internal/node/nodestate",
 	},
-	"cmd/luna":         {"agent", "cli", "cmd/luna/internal/firstgc", "consensus", "image", "internal/text/textfile"},
+	"cmd/luna":         {"agent", "cli", "cmd/luna/internal/firstgc", "consensus", "internal/text/textfile", "agent/config", "internal/image/sandbox"},
 	"cmd/luna-install": {"installer", "smallinitrd"},
 
 	"cmd/luna/internal/firstgc": {},
 
 	"cli": {
 		"internal/node/maintenance",
-		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/slurm", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/formats/backup", "internal/image/oci",
+		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/slurm", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "internal/formats/backup", "internal/image/oci",
 		"internal/image/source", "internal/settings/lineage", "internal/node/hardware",
-		"internal/text/selection", "internal/formats/oldclient", "internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodestate", "internal/node/nodesync", "cli/internal/rollout", "internal/text/hostlog", "internal/text/textfile", "inventory", "legacy", "netguard",
+		"internal/text/selection", "internal/formats/oldclient", "internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodestate", "internal/node/nodesync", "cli/internal/rollout", "internal/text/hostlog", "internal/text/textfile", "inventory", "legacy", "netguard", "internal/image/initrd", "internal/image/sandbox",
 	},
 	"cli/internal/local":    {"internal/install/plan", "cli/internal/input", "internal/text/textfile", "inventory"},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/text/textfile", "inventory"},
-	"cli/internal/peer":     {"cli/internal/input", "internal/install/bootfiles", "internal/install/disklayout", "internal/text/textfile", "inventory"},
-	"cli/internal/slurm":    {"internal/node/maintenance", "api", "cli/internal/rollout", "cli/internal/terminal", "inventory"},
+	"cli/internal/peer":     {"cli/internal/input", "internal/install/bootfiles", "internal/install/disklayout", "internal/text/textfile", "inventory", "internal/install/plan"},
+	"cli/internal/slurm":    {"internal/node/maintenance", "api", "cli/internal/rollout", "cli/internal/terminal", "inventory", "internal/node/nodestate"},
 	"cli/internal/spelling": {},
 	"cli/internal/syntax12": {},
 	"cli/internal/terminal": {},
-	"cli/internal/view":     {"api", "cli/internal/syntax12", "cli/internal/terminal", "internal/settings/bootpath", "internal/node/hardware", "cli/internal/rollout", "inventory"},
+	"cli/internal/view":     {"api", "cli/internal/syntax12", "cli/internal/terminal", "internal/settings/bootpath", "internal/node/hardware", "cli/internal/rollout", "inventory", "internal/node/nodestate", "internal/node/nodesync"},
 
 	"internal/image/artifact":   {},
 	"internal/image/squashfs":   {"internal/image/artifact"},
@@ -122,7 +121,7 @@ var mayImport = map[string][]string{
 	"installer/internal/hardware": {"internal/install/netconf", "installer/internal/disks", "internal/install/plan", "internal/install/microcode"},
 	"internal/node/nodestate":     {"internal/settings/present", "internal/install/plan", "internal/node/boothistory", "inventory"},
 	"internal/node/nodeconfig":    {"internal/node/boothistory", "boot", "internal/node/nodestate", "internal/settings/render", "inventory"},
-	"internal/node/canary":        {"internal/settings/present", "internal/node/nodeconfig", "internal/node/reach", "internal/node/boothistory", "internal/node/nodestate", "internal/node/nodesync", "inventory"},
+	"internal/node/canary":        {"internal/settings/present", "internal/node/nodeconfig", "internal/node/reach", "internal/node/boothistory", "internal/node/nodestate", "internal/node/nodesync", "inventory", "internal/install/plan"},
 	"internal/node/maintenance":   {"inventory"},
 	"internal/node/targets":       {"internal/node/canary", "inventory"},
 	"internal/node/reserved":      {"internal/settings/erasure", "boot", "inventory"},
@@ -131,7 +130,7 @@ var mayImport = map[string][]string{
 	"internal/settings/faults":    {"internal/image/imagecheck", "boot", "boot/dhcp", "dns", "internal/settings/bootpath", "internal/install/plan", "internal/install/netconf", "internal/settings/render", "internal/text/textfile", "inventory"},
 	"internal/install/netconf":    {"internal/install/plan"},
 	"internal/formats/oldclient":  {"inventory"},
-	"internal/settings/present":   {"inventory"},
+	"internal/settings/present":   {"inventory", "internal/install/plan"},
 	"internal/settings/redact":    {"inventory"},
 	"internal/text/hostlog":       {},
 	"internal/text/authkeys":      {},
@@ -253,7 +252,7 @@ func TestImports(t *testing.T) {
 }
 
 // layers are the folders of internal/, the lowest first.
-var layers = []string{"text", "install", "image", "settings", "node", "formats"}
+var layers = []string{"text", "install", "settings", "node", "formats"}
 
 // forTests are the packages of internal/ that only tests import. They belong to no layer.
 var forTests = []string{"internal/golden", "internal/isolated", "internal/seeded", "internal/soak", "internal/transcript"}

@@ -36,15 +36,9 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Config has the settings of one machine.
-type Config = config.Config
-
-// Defaults returns the configuration of the only agent on a machine.
-func Defaults() Config { return config.Defaults() }
-
 // Agent is a head. Make an Agent with New and call Run once.
 type Agent struct {
-	cfg       Config
+	cfg       config.Config
 	log       hostlog.Recent
 	socket    net.Listener
 	lifecycle *membership.Lifecycle
@@ -64,7 +58,7 @@ var (
 )
 
 // explainDamage adds the remedy to errors of damaged data.
-func explainDamage(cfg *Config, err error) error {
+func explainDamage(cfg *config.Config, err error) error {
 	var raft *consensus.DamagedError
 	if !errors.Is(err, identity.ErrDamaged) && !errors.As(err, &raft) {
 		return err
@@ -88,7 +82,7 @@ func (dir oldDataError) Error() string {
 }
 
 // New opens the socket and the ports of a member. The caller must call Run or Close.
-func New(cfg Config) (*Agent, error) {
+func New(cfg config.Config) (*Agent, error) {
 	if err := cfg.Complete(); err != nil {
 		return nil, err
 	}
@@ -130,7 +124,7 @@ func New(cfg Config) (*Agent, error) {
 }
 
 // matches returns an error if the configuration does not match the identity.
-func matches(cfg *Config, id *identity.Identity) error {
+func matches(cfg *config.Config, id *identity.Identity) error {
 	switch {
 	case id.Name != cfg.Name:
 		return fmt.Errorf("%w: %s belongs to head '%s', but the name of this agent is '%s': set name to '%s', or use an empty data-dir", ErrMismatch, cfg.DataDir, id.Name, cfg.Name, id.Name)
@@ -146,7 +140,7 @@ func matches(cfg *Config, id *identity.Identity) error {
 var temporary = lazyregexp.New(`^(` + images.WorkDir + `|(identity\.json|addresses\.json|confirmed|join\.key|restore\.snap)\.)[0-9]+$`)
 
 // removeTemporary removes temporary files of a former run.
-func removeTemporary(cfg *Config) {
+func removeTemporary(cfg *config.Config) {
 	entries, err := os.ReadDir(cfg.DataDir)
 	for _, e := range entries {
 		if temporary.MatchString(e.Name()) {

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/clustervision/luna/agent/config"
 )
 
 // TestRemoveTemporary: only the temporary files of a killed agent are removed.
@@ -19,7 +21,7 @@ func TestRemoveTemporary(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	removeTemporary(&Config{DataDir: dir, Logger: slog.New(slog.DiscardHandler)})
+	removeTemporary(&config.Config{DataDir: dir, Logger: slog.New(slog.DiscardHandler)})
 	exists := func(name string) bool {
 		_, err := os.Stat(filepath.Join(dir, name))
 		return !errors.Is(err, fs.ErrNotExist)

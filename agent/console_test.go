@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/lab/bmcsim"
@@ -69,8 +69,8 @@ func (s *screen) has(text string) bool {
 // after a failure.
 func TestConsoles(t *testing.T) {
 	t.Parallel()
-	at := func(address string) func(*agent.Config) {
-		return func(c *agent.Config) { c.Bind = netip.MustParseAddr(address) }
+	at := func(address string) func(*config.Config) {
+		return func(c *config.Config) { c.Bind = netip.MustParseAddr(address) }
 	}
 	heads := []*agenttest.Head{agenttest.Start(t, "h1", at("127.252.4.201")), agenttest.Start(t, "h2", at("127.252.4.202")), agenttest.Start(t, "h3", at("127.252.4.203"))}
 	admin := agenttest.Init(t, heads[0])

@@ -11,11 +11,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -77,7 +78,7 @@ func TestContentsOnEveryHead(t *testing.T) {
 
 	addNodes(t, s.head, "n1", "n2", "n3", "n4", "n5")
 	runs := func(node, version string) {
-		status := inventory.Status{Stage: inventory.StageSuccess, Version: version, Time: time.Now()}
+		status := inventory.Status{Stage: plan.StageSuccess, Version: version, Time: time.Now()}
 		s.head.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: node, Status: status}}})
 	}
 	runs("n1", old.ID)
@@ -175,7 +176,7 @@ func TestImportRecordsPackages(t *testing.T) {
 	t.Parallel()
 	imagetest.NeedRoot(t, "dpkg-query")
 	dir := t.TempDir()
-	h := agenttest.Start(t, "h1", func(c *agent.Config) { c.Installer = dir + "/luna-install" })
+	h := agenttest.Start(t, "h1", func(c *config.Config) { c.Installer = dir + "/luna-install" })
 	agenttest.Init(t, h)
 	s := contentsSite{packSite{T: t, tree: dir + "/tree"}, administrator{t, h}}
 	imagetest.Write(t, dir, map[string]string{"luna-install": boot.InstallerMark})
@@ -227,7 +228,7 @@ func TestContentsAfterRestore(t *testing.T) {
 	s.setPackages("openssl=3.0.1")
 	v := s.build(" --comment saved")
 	addNodes(t, s.head, "n1")
-	status := inventory.Status{Stage: inventory.StageSuccess, Version: v.ID, Time: time.Now()}
+	status := inventory.Status{Stage: plan.StageSuccess, Version: v.ID, Time: time.Now()}
 	s.head.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n1", Status: status}}})
 	backup, err := s.head.Backup(t.Context())
 	noError(t, err)

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/pki"
@@ -51,7 +51,7 @@ func TestCredentials(t *testing.T) {
 	heads, logs := []*agenttest.Head{}, []*journal{}
 	for _, name := range []string{"h1", "h2", "h3"} {
 		log := &journal{}
-		h := agenttest.Start(t, name, func(c *agent.Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) })
+		h := agenttest.Start(t, name, func(c *config.Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) })
 		heads, logs = append(heads, h), append(logs, log)
 	}
 	first := agenttest.Init(t, heads[0])

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
@@ -24,12 +24,12 @@ import (
 )
 
 // onSmallDisk mounts a disk of 12 MB as the data directory of a head.
-func onSmallDisk(t *testing.T) func(*agent.Config) {
+func onSmallDisk(t *testing.T) func(*config.Config) {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("mounting a small file system takes root")
 	}
-	return func(c *agent.Config) {
+	return func(c *config.Config) {
 		noError(t, os.MkdirAll(c.DataDir, 0o700))
 		noError(t, unix.Mount("tmpfs", c.DataDir, "tmpfs", 0, "size=12m,mode=0700"))
 		t.Cleanup(func() { noError(t, unix.Unmount(c.DataDir, unix.MNT_DETACH)) })

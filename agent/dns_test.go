@@ -10,8 +10,8 @@ import (
 
 	miekg "github.com/miekg/dns"
 
-	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -25,7 +25,7 @@ func TestDNS(t *testing.T) {
 		occupied net.PacketConn
 	)
 	for i := range 3 {
-		h := agenttest.Start(t, fmt.Sprintf("h%d", i+1), func(c *agent.Config) {
+		h := agenttest.Start(t, fmt.Sprintf("h%d", i+1), func(c *config.Config) {
 			c.DNSPort = 5300
 			if i == 2 {
 				var err error

@@ -16,10 +16,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/membership"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/formats/e94f7f4"
 	"github.com/clustervision/luna/internal/formats/oldclient"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -70,7 +72,7 @@ func (a *Agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 type unjoined struct {
 	none
 	*membership.Lifecycle
-	cfg *Config
+	cfg *config.Config
 }
 
 // none has the remaining methods of api.Backend. An unjoined head never calls the methods of none.
@@ -106,7 +108,7 @@ func (u unjoined) Fresh(context.Context) error { return membership.ErrUnjoined()
 func (u unjoined) Self(context.Context) (api.HeadStatus, error) {
 	return api.HeadStatus{
 		Name: u.cfg.Name, Version: u.cfg.Version, Format: inventory.FormatVersion,
-		Warnings: []string{}, Progress: map[string]api.Progress{}, Booting: []string{}, Voters: []string{},
+		Warnings: []string{}, Progress: map[string]nodestate.Progress{}, Booting: []string{}, Voters: []string{},
 	}, nil
 }
 

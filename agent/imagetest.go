@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/internal/boottest"
 )
 
 // ImageTestChild must be called at the start of main by a program that runs an agent. If the process is the child for
 // luna osimage test, ImageTestChild runs the test with a temporary head, and exits.
 func ImageTestChild() {
-	boottest.Child(func(cfg Config) (boottest.Head, error) {
+	boottest.Child(func(cfg config.Config) (boottest.Head, error) {
 		a, err := New(cfg)
 		if err != nil {
 			return nil, err

@@ -12,10 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 	"github.com/clustervision/luna/test/lab/bmcsim"
@@ -99,11 +101,11 @@ func TestPowerOnDuringABoot(t *testing.T) {
 	bmcs(t, h, "127.252.10.0/24")
 	l, at := login(t, h, "node001")
 	bmcsim.Start(t, at, l.User, l.Password).SetPower(true)
-	installed := inventory.Status{Stage: inventory.StageSuccess, Time: time.Now(), Head: "h1"}
+	installed := inventory.Status{Stage: plan.StageSuccess, Time: time.Now(), Head: "h1"}
 	h.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: installed}}})
 	power(t, h.Client, "node001", api.PowerRequest{Do: "on"})
 	states, err := h.Client.States(t.Context(), "node001")
-	if err != nil || states[0].State != api.NodeBooted {
+	if err != nil || states[0].State != nodestate.Booted {
 		t.Errorf("%+v, %v", states, err)
 	}
 }
@@ -200,7 +202,7 @@ func TestPowerWithPasswords(t *testing.T) {
 	h.Do(t, kit.ChangeBMCSetup{Name: "own", Password: &third})
 	check("after a report", "node001 off")
 
-	for _, c := range [][2]string{{"off", api.NodeOff}, {"on", api.NodeBooting}} { // both states are no problem
+	for _, c := range [][2]string{{"off", nodestate.Off}, {"on", nodestate.Booting}} { // both states are no problem
 		do, want := c[0], c[1]
 		power(t, olga, "node001", api.PowerRequest{Do: do})
 		states, err := olga.States(t.Context(), "node001")
@@ -248,8 +250,8 @@ func report(t *testing.T, h *agenttest.Head, n *inventory.Node, r boot.Report) {
 // BMCs, whichever head gets the command. Without a near head, the asked head sends the requests.
 func TestPowerByTheHeadThatIsNear(t *testing.T) {
 	t.Parallel()
-	at := func(address string) func(*agent.Config) {
-		return func(c *agent.Config) { c.Bind = netip.MustParseAddr(address) }
+	at := func(address string) func(*config.Config) {
+		return func(c *config.Config) { c.Bind = netip.MustParseAddr(address) }
 	}
 	h1, h2 := agenttest.Start(t, "h1", at("127.252.2.1")), agenttest.Start(t, "h2", at("127.252.3.200"))
 	agenttest.Init(t, h1)

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/inventory"
@@ -189,8 +189,8 @@ func TestReport(t *testing.T) {
 }
 
 // verboseAt configures a head with an address and an enabled log.
-func verboseAt(address string) func(*agent.Config) {
-	return func(c *agent.Config) {
+func verboseAt(address string) func(*config.Config) {
+	return func(c *config.Config) {
 		c.Bind = netip.MustParseAddr(address)
 		c.Logger = slog.New(slog.NewTextHandler(io.Discard, nil)) //nolint:sloglint // slog.DiscardHandler disables all levels
 	}

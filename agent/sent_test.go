@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -55,7 +56,7 @@ func TestSettingsOfDiskNodes(t *testing.T) {
 			sent, _ := s.head.View().StoredStatus(n.ID).SentFor(0)
 			return sent.Files != ""
 		})
-		success := inventory.Status{Stage: inventory.StageSuccess, Time: time.Now().UTC(), Version: firstVersion, FinishedBoots: 1}
+		success := inventory.Status{Stage: plan.StageSuccess, Time: time.Now().UTC(), Version: firstVersion, FinishedBoots: 1}
 		s.head.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: name, Status: success}}})
 	}
 	s.luna("node set n1 localboot=yes")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 )
@@ -28,7 +29,7 @@ func TestShutdown(t *testing.T) {
 	isOff := func(node string) bool {
 		states, err := h.Client.States(t.Context(), node)
 		noError(t, err)
-		return states[0].State == api.NodeOff
+		return states[0].State == nodestate.Off
 	}
 
 	ping := func(up bool) {

@@ -10,9 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -22,7 +23,7 @@ import (
 func TestWrongClock(t *testing.T) {
 	t.Parallel()
 	heads := agenttest.Mesh(t, 2)
-	wrong := agenttest.Start(t, "h3", func(c *agent.Config) {
+	wrong := agenttest.Start(t, "h3", func(c *config.Config) {
 		c.Now = func() time.Time { return time.Now().Add(84 * time.Hour) }
 	})
 	wrong.JoinAt(t, heads[0])
@@ -83,12 +84,12 @@ func TestStatusListsProblems(t *testing.T) {
 	}
 	states, err := h.Client.States(t.Context(), "node002")
 	noError(t, err)
-	if len(states) != 1 || states[0].State != api.NodeFailed || states[0].Reason != "no disk" {
+	if len(states) != 1 || states[0].State != nodestate.Failed || states[0].Reason != "no disk" {
 		t.Errorf("states: %+v", states)
 	}
 	brief, err := h.Client.BriefStates(t.Context(), "")
 	noError(t, err)
-	if len(brief) != 2 || brief[0].State != api.NodeNew || brief[1].State != api.NodeFailed {
+	if len(brief) != 2 || brief[0].State != nodestate.New || brief[1].State != nodestate.Failed {
 		t.Errorf("brief states: %+v", brief)
 	}
 	n, err := h.Client.Node(t.Context(), "node002")

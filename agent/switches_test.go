@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/soak"
@@ -36,7 +36,7 @@ func withSwitches(t *testing.T, switches ...snmpsim.Switch) (heads []*agenttest.
 		port = servers[0].Addr.Port()
 	}
 	for i := range 3 {
-		h := agenttest.Start(t, fmt.Sprintf("h%d", i+1), func(c *agent.Config) { c.SNMPPort = int(port) })
+		h := agenttest.Start(t, fmt.Sprintf("h%d", i+1), func(c *config.Config) { c.SNMPPort = int(port) })
 		if heads = append(heads, h); i == 0 {
 			agenttest.Init(t, h)
 		} else {

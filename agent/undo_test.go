@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/inventory"
 )
@@ -59,7 +58,7 @@ func TestPlainUndoRevertsThePromotionOfARollout(t *testing.T) {
 	aim := inventory.Aim{Drafts: true}
 	all, err := s.head.Client.DeploymentsFor(t.Context(), "n1", false, aim)
 	noError(t, err)
-	request := api.TurnRequest{Rollout: "r", Canaries: 1, Aim: aim}
+	request := canary.TurnRequest{Rollout: "r", Canaries: 1, Aim: aim}
 	request.Wishes = []canary.TurnWish{{Node: "n1", System: all[0].Standing.System, Reported: all[0].State.Reported, Restart: true}}
 	turns, err := s.head.Client.Turns(t.Context(), request)
 	if err != nil || len(turns.Turns) != 1 {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -29,8 +30,8 @@ func TestChangeNamesItsSync(t *testing.T) {
 	}
 	check("account add bob uid=1000 gid=1000", "")
 	check("node add n[3-4] -g g", "")
-	report("n1", inventory.StageSuccess)
-	report("n2", inventory.StageSuccess)
+	report("n1", plan.StageSuccess)
+	report("n2", plan.StageSuccess)
 	report("n3", inventory.StageRequest)
 	const both = "'n[1-2]'"
 	for _, step := range [][2]string{

@@ -17,6 +17,7 @@ import (
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/cli"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -147,7 +148,7 @@ func (s versionSite) boots(version string, nodes ...string) {
 // runs records that a node has installed a version.
 func (s versionSite) runs(node, version string) {
 	s.head.Do(s.T, inventory.RecordStatus{Statuses: []inventory.NodeStatus{
-		{Name: node, Status: inventory.Status{Stage: inventory.StageSuccess, Version: version, Time: time.Now(), Head: "h1"}},
+		{Name: node, Status: inventory.Status{Stage: plan.StageSuccess, Version: version, Time: time.Now(), Head: "h1"}},
 	}})
 }
 

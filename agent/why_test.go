@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -17,7 +17,7 @@ func TestWhyExplainsHeads(t *testing.T) {
 	t.Parallel()
 	small := onSmallDisk(t)
 	heads := agenttest.Mesh(t, 2)
-	third := agenttest.Start(t, "h3", func(c *agent.Config) {
+	third := agenttest.Start(t, "h3", func(c *config.Config) {
 		small(c)
 		c.Now = func() time.Time { return time.Now().Add(2 * time.Hour) }
 	})

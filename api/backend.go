@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -71,27 +73,27 @@ type Applied struct {
 
 // HeadStatus is the status of a head, as reported by the head.
 type HeadStatus struct {
-	Name         string              `json:"name"`
-	Member       bool                `json:"member" doc:"the head belongs to a cluster; false before luna cluster init or luna join"`
-	Version      string              `json:"version" doc:"release of Luna"`
-	Leader       string              `json:"leader" doc:"name of the leader; empty if the head knows no leader"`
-	AppliedIndex uint64              `json:"applied_index" doc:"index of the last Raft log entry in the inventory of the head"`
-	CommitIndex  uint64              `json:"commit_index" doc:"index of the last Raft log entry known to be committed"`
-	SyncedIndex  uint64              `json:"synced_index" doc:"up to this index, the applied Raft log entries survive a power failure"`
-	Warnings     []string            `json:"warnings" doc:"problems of the head, one text for each"`
-	Findings     []Warning           `json:"findings,omitempty" doc:"the warnings with their codes; missing up to release 2.1.0"`
-	Progress     map[string]Progress `json:"progress" doc:"running downloads by the name of the node; only nodes reporting to the head"`
-	Format       int                 `json:"format" doc:"newest Raft log format supported by the head"`
-	CutOff       float64             `json:"cut_off" doc:"seconds since the last contact with a leader; 0 while the head has contact"`
-	Transfers    int                 `json:"transfers" doc:"number of running downloads from the head"`
-	Booting      []string            `json:"booting" doc:"nodes booting from the head at this moment"`
-	Voters       []string            `json:"voters" doc:"names of the heads with a vote, as known to the head"`
-	Time         time.Time           `json:"time" doc:"clock of the head when the answer was sent"`
-	Disks        []Disk              `json:"disks" doc:"file systems with the data and the images of the head"`
-	Machines     []Machine           `json:"machines,omitempty" doc:"unknown machines that have sent DHCP requests to the head"`
-	KeyStep      uint64              `json:"key_step" doc:"number of the last completed step of a key rotation"`
-	Checksum     string              `json:"checksum,omitempty" doc:"checksum of the state at applied_index"`
-	Diverged     bool                `json:"diverged,omitempty" doc:"the state of the head differs from the state of the other heads; a warning has the remedy"`
+	Name         string                        `json:"name"`
+	Member       bool                          `json:"member" doc:"the head belongs to a cluster; false before luna cluster init or luna join"`
+	Version      string                        `json:"version" doc:"release of Luna"`
+	Leader       string                        `json:"leader" doc:"name of the leader; empty if the head knows no leader"`
+	AppliedIndex uint64                        `json:"applied_index" doc:"index of the last Raft log entry in the inventory of the head"`
+	CommitIndex  uint64                        `json:"commit_index" doc:"index of the last Raft log entry known to be committed"`
+	SyncedIndex  uint64                        `json:"synced_index" doc:"up to this index, the applied Raft log entries survive a power failure"`
+	Warnings     []string                      `json:"warnings" doc:"problems of the head, one text for each"`
+	Findings     []finding.Warning             `json:"findings,omitempty" doc:"the warnings with their codes; missing up to release 2.1.0"`
+	Progress     map[string]nodestate.Progress `json:"progress" doc:"running downloads by the name of the node; only nodes reporting to the head"`
+	Format       int                           `json:"format" doc:"newest Raft log format supported by the head"`
+	CutOff       float64                       `json:"cut_off" doc:"seconds since the last contact with a leader; 0 while the head has contact"`
+	Transfers    int                           `json:"transfers" doc:"number of running downloads from the head"`
+	Booting      []string                      `json:"booting" doc:"nodes booting from the head at this moment"`
+	Voters       []string                      `json:"voters" doc:"names of the heads with a vote, as known to the head"`
+	Time         time.Time                     `json:"time" doc:"clock of the head when the answer was sent"`
+	Disks        []Disk                        `json:"disks" doc:"file systems with the data and the images of the head"`
+	Machines     []Machine                     `json:"machines,omitempty" doc:"unknown machines that have sent DHCP requests to the head"`
+	KeyStep      uint64                        `json:"key_step" doc:"number of the last completed step of a key rotation"`
+	Checksum     string                        `json:"checksum,omitempty" doc:"checksum of the state at applied_index"`
+	Diverged     bool                          `json:"diverged,omitempty" doc:"the state of the head differs from the state of the other heads; a warning has the remedy"`
 }
 
 // Machine is an unknown machine: a machine that has sent DHCP requests, and whose MAC address belongs to no node.
@@ -160,24 +162,24 @@ type Safety struct {
 
 // ClusterStatus is the status of the whole cluster, as seen from a head.
 type ClusterStatus struct {
-	Cluster  string        `json:"cluster" doc:"UUID of the cluster"`
-	Asked    string        `json:"asked" doc:"name of the answering head"`
-	Leader   string        `json:"leader" doc:"name of the leader; empty if there is no leader"`
-	Format   int           `json:"format" doc:"version of the Raft log format in use"`
-	Voters   int           `json:"voters" doc:"number of heads with a vote"`
-	Alive    int           `json:"alive" doc:"number of voters alive"`
-	Quorum   int           `json:"quorum" doc:"number of live voters required for changes"`
-	Heads    []Head        `json:"heads"`
-	Duties   []DutyStatus  `json:"duties"`
-	Images   []ImageStatus `json:"images"`
-	Nodes    NodeCounts    `json:"nodes"`
-	Waiting  int           `json:"waiting" doc:"number of released addresses not yet available for reuse, because at least one head does not know of the release yet"`
-	Warnings []string      `json:"warnings" doc:"problems of heads, services, images and networks, one text for each; the problem of a head begins with the name of the head"`
-	Findings []Warning     `json:"findings,omitempty" doc:"the warnings with their codes, once for all heads that report the same problem; missing up to release 2.1.0"`
-	Advice   []string      `json:"advice" doc:"recommended settings; without an effect on the exit status of luna status --check"`
-	Problems []NodeProblem `json:"node_problems" doc:"nodes with problems; nodes with the same problem share an entry"`
-	Service  []string      `json:"service" doc:"nodes in service mode: they start a shell instead of an installation"`
-	Armed    []ArmedNodes  `json:"armed,omitempty" doc:"nodes whose next boot erases a finished installation, a preserved file system or foreign data"`
+	Cluster  string            `json:"cluster" doc:"UUID of the cluster"`
+	Asked    string            `json:"asked" doc:"name of the answering head"`
+	Leader   string            `json:"leader" doc:"name of the leader; empty if there is no leader"`
+	Format   int               `json:"format" doc:"version of the Raft log format in use"`
+	Voters   int               `json:"voters" doc:"number of heads with a vote"`
+	Alive    int               `json:"alive" doc:"number of voters alive"`
+	Quorum   int               `json:"quorum" doc:"number of live voters required for changes"`
+	Heads    []Head            `json:"heads"`
+	Duties   []DutyStatus      `json:"duties"`
+	Images   []ImageStatus     `json:"images"`
+	Nodes    NodeCounts        `json:"nodes"`
+	Waiting  int               `json:"waiting" doc:"number of released addresses not yet available for reuse, because at least one head does not know of the release yet"`
+	Warnings []string          `json:"warnings" doc:"problems of heads, services, images and networks, one text for each; the problem of a head begins with the name of the head"`
+	Findings []finding.Warning `json:"findings,omitempty" doc:"the warnings with their codes, once for all heads that report the same problem; missing up to release 2.1.0"`
+	Advice   []string          `json:"advice" doc:"recommended settings; without an effect on the exit status of luna status --check"`
+	Problems []NodeProblem     `json:"node_problems" doc:"nodes with problems; nodes with the same problem share an entry"`
+	Service  []string          `json:"service" doc:"nodes in service mode: they start a shell instead of an installation"`
+	Armed    []ArmedNodes      `json:"armed,omitempty" doc:"nodes whose next boot erases a finished installation, a preserved file system or foreign data"`
 
 	Settings []SettingsStatus `json:"settings,omitempty" doc:"nodes that are not known to have their present settings"`
 
@@ -245,7 +247,7 @@ type NodeCounts struct {
 const NodeMaintenance = "maintenance"
 
 // CountsAs returns the state of a node for counts and summaries.
-func CountsAs(s NodeState) string {
+func CountsAs(s nodestate.NodeState) string {
 	if s.Maintenance != "" {
 		return NodeMaintenance
 	}
@@ -253,32 +255,32 @@ func CountsAs(s NodeState) string {
 }
 
 // CountedStates are the possible results of [CountsAs], the most urgent first.
-var CountedStates = append(slices.Clone(NodeStates), NodeMaintenance)
+var CountedStates = append(slices.Clone(nodestate.All), NodeMaintenance)
 
 // Counter returns the counter of a state, or nil for an unknown state.
 func (c *NodeCounts) Counter(state string) *int {
 	switch state {
-	case NodeUp:
+	case nodestate.Up:
 		return &c.Up
-	case NodeBooted:
+	case nodestate.Booted:
 		return &c.Booted
-	case NodeBooting:
+	case nodestate.Booting:
 		return &c.Booting
-	case NodeFailed:
+	case nodestate.Failed:
 		return &c.Failed
-	case NodeLooping:
+	case nodestate.Looping:
 		return &c.Looping
-	case NodeStalled:
+	case nodestate.Stalled:
 		return &c.Stalled
-	case NodeDown:
+	case nodestate.Down:
 		return &c.Down
-	case NodeOff:
+	case nodestate.Off:
 		return &c.Off
-	case NodeService:
+	case nodestate.Service:
 		return &c.Service
-	case NodeNetboot:
+	case nodestate.Netboot:
 		return &c.Netboot
-	case NodeNew:
+	case nodestate.New:
 		return &c.Silent
 	case NodeMaintenance:
 		return &c.Maintenance
@@ -297,9 +299,6 @@ type RestoreReply struct {
 	Warnings   []string  `json:"warnings,omitempty" doc:"effects of the restore on the disks of nodes"`
 	Credential string    `json:"credential" doc:"new credential of the first administrator in PEM: CA, certificate and key"`
 }
-
-// Progress is the progress of a node's download.
-type Progress nodestate.Progress
 
 // InitReply is the result of luna cluster init.
 type InitReply struct {
@@ -397,17 +396,17 @@ const JobDone = "done"
 
 // JobEvent is an event of a long job on a head, in a line of JSON.
 type JobEvent struct {
-	Phase   string           `json:"phase" doc:"step of the job, for example tree or initrd; done in the last event of a successful job"`
-	Done    int64            `json:"done,omitempty" doc:"completed bytes"`
-	Total   int64            `json:"total,omitempty" doc:"total bytes; 0 if not known yet"`
-	Message string           `json:"message,omitempty" doc:"text for the user"`
-	Version string           `json:"version,omitempty" doc:"ID of the new version, at the end of a build"`
-	Written *Written         `json:"written,omitempty" doc:"change of the inventory, at the end of the job"`
-	Error   *inventory.Error `json:"error,omitempty" doc:"reason of the failure, in the last event"`
-	Nodes   []string         `json:"nodes,omitempty" doc:"all nodes of a power command or a sync, in the first event"`
-	Power   *PowerResult     `json:"power,omitempty" doc:"result of one node"`
-	Sync    *SyncResult      `json:"sync,omitempty" doc:"result of one node in a sync"`
-	Test    *TestReport      `json:"test,omitempty" doc:"result of the test of a version"`
+	Phase   string               `json:"phase" doc:"step of the job, for example tree or initrd; done in the last event of a successful job"`
+	Done    int64                `json:"done,omitempty" doc:"completed bytes"`
+	Total   int64                `json:"total,omitempty" doc:"total bytes; 0 if not known yet"`
+	Message string               `json:"message,omitempty" doc:"text for the user"`
+	Version string               `json:"version,omitempty" doc:"ID of the new version, at the end of a build"`
+	Written *Written             `json:"written,omitempty" doc:"change of the inventory, at the end of the job"`
+	Error   *inventory.Error     `json:"error,omitempty" doc:"reason of the failure, in the last event"`
+	Nodes   []string             `json:"nodes,omitempty" doc:"all nodes of a power command or a sync, in the first event"`
+	Power   *PowerResult         `json:"power,omitempty" doc:"result of one node"`
+	Sync    *nodesync.SyncResult `json:"sync,omitempty" doc:"result of one node in a sync"`
+	Test    *TestReport          `json:"test,omitempty" doc:"result of the test of a version"`
 }
 
 // Exported contains generated files for other servers, such as BIND.

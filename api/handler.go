@@ -64,7 +64,7 @@ func StatusOf(k inventory.Kind) int {
 	return http.StatusInternalServerError
 }
 
-// Refusal is the body of every error response.
+// Refusal is the body of every error response. It lets a struct embed the error, whose own name would hide the method Error.
 type Refusal = inventory.Error
 
 // refusal is a Refusal with an HTTP status, for the huma library.

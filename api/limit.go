@@ -24,10 +24,6 @@ const (
 	// The limits of an answer are enough for the list of all nodes, and for a dry run that changes all objects.
 	maxAnswer       = 512 << 20 // bytes
 	maxAnswerValues = 24_000_000
-	// MaxBackup was the maximum size of a compressed backup, in bytes.
-	//
-	// Deprecated: A backup states its own length.
-	MaxBackup = 64<<20 - 1
 )
 
 // amount is the size of JSON, or a limit for the size.

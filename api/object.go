@@ -9,8 +9,10 @@ import (
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/settings/present"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -209,7 +211,7 @@ const (
 )
 
 // IsOutdated reports whether a node is known to lack its wanted version or a setting.
-func IsOutdated(s NodeState) bool {
+func IsOutdated(s nodestate.NodeState) bool {
 	return s.Outdated || slices.Contains([]string{SettingsSync, SettingsRestart, SettingsReinstall}, s.Settings)
 }
 
@@ -250,25 +252,25 @@ type Status struct {
 
 // Head is a member of the cluster, as seen from the head behind the request.
 type Head struct {
-	Name         string         `json:"name"`
-	Address      netip.Addr     `json:"address"`
-	Addresses    []netip.Prefix `json:"addresses" doc:"all addresses of the head, with the prefix lengths of their networks"`
-	State        string         `json:"state" doc:"alive, failed, or left (the agent was stopped)"`
-	Since        time.Time      `json:"since" doc:"time of the last change of the state, as seen from the answering head"`
-	Role         string         `json:"role" doc:"voter, nonvoter, or joining"`
-	Leader       bool           `json:"leader"`
-	AppliedIndex uint64         `json:"applied_index" doc:"index of the last Raft log entry in the inventory of the head; 0 if the head does not answer"`
-	Networks     []string       `json:"networks" doc:"networks on which the head answers DHCP"`
-	Version      string         `json:"version"`
-	Joined       time.Time      `json:"joined"`
-	Warnings     []string       `json:"warnings" doc:"problems of the head, one text for each"`
-	Findings     []Warning      `json:"findings,omitempty" doc:"the warnings with their codes; missing up to release 2.1.0"`
-	Drained      bool           `json:"drained" doc:"the head is drained: other heads take over its services"`
-	Witness      bool           `json:"witness" doc:"the head only votes, holds no images and serves no nodes"`
-	Weight       int            `json:"weight" doc:"share of the DHCP networks and polled switches, relative to the weights of the remaining heads"`
-	CutOff       float64        `json:"cut_off" doc:"seconds since the last contact with a leader; 0 while the head has contact"`
-	ClockAhead   float64        `json:"clock_ahead" doc:"seconds by which the clock of the head is ahead of the clock of the answering head; 0 if the head does not answer"`
-	Disks        []Disk         `json:"disks" doc:"file systems with the data and the images of the head"`
+	Name         string            `json:"name"`
+	Address      netip.Addr        `json:"address"`
+	Addresses    []netip.Prefix    `json:"addresses" doc:"all addresses of the head, with the prefix lengths of their networks"`
+	State        string            `json:"state" doc:"alive, failed, or left (the agent was stopped)"`
+	Since        time.Time         `json:"since" doc:"time of the last change of the state, as seen from the answering head"`
+	Role         string            `json:"role" doc:"voter, nonvoter, or joining"`
+	Leader       bool              `json:"leader"`
+	AppliedIndex uint64            `json:"applied_index" doc:"index of the last Raft log entry in the inventory of the head; 0 if the head does not answer"`
+	Networks     []string          `json:"networks" doc:"networks on which the head answers DHCP"`
+	Version      string            `json:"version"`
+	Joined       time.Time         `json:"joined"`
+	Warnings     []string          `json:"warnings" doc:"problems of the head, one text for each"`
+	Findings     []finding.Warning `json:"findings,omitempty" doc:"the warnings with their codes; missing up to release 2.1.0"`
+	Drained      bool              `json:"drained" doc:"the head is drained: other heads take over its services"`
+	Witness      bool              `json:"witness" doc:"the head only votes, holds no images and serves no nodes"`
+	Weight       int               `json:"weight" doc:"share of the DHCP networks and polled switches, relative to the weights of the remaining heads"`
+	CutOff       float64           `json:"cut_off" doc:"seconds since the last contact with a leader; 0 while the head has contact"`
+	ClockAhead   float64           `json:"clock_ahead" doc:"seconds by which the clock of the head is ahead of the clock of the answering head; 0 if the head does not answer"`
+	Disks        []Disk            `json:"disks" doc:"file systems with the data and the images of the head"`
 }
 
 // clusterOf returns the cluster, or an error of the kind KindNotFound before luna cluster init.

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
@@ -48,27 +46,6 @@ type Event struct {
 	Change   uint64        `json:"change,omitempty" doc:"change: number of the change in luna log"`
 }
 
-// States of a node, the most urgent first.
-const (
-	NodeFailed  = nodestate.Failed  // a stage of the boot failed
-	NodeLooping = nodestate.Looping // the node boots again and again
-	NodeStalled = nodestate.Stalled // no report for longer than the timeout of the stage
-	NodeDown    = nodestate.Down    // the node was up, and does not answer
-	NodeBooting = nodestate.Booting
-	NodeService = nodestate.Service // the node was started in service mode
-	NodeNetboot = nodestate.Netboot // the node has started a netboot entry
-	NodeNew     = nodestate.New     // no head has seen the node
-	NodeOff     = nodestate.Off     // an administrator has switched the node off with Luna
-	NodeBooted  = nodestate.Booted  // installed, or sent to its own disk, and no answer to pings yet. The node may be off
-	NodeUp      = nodestate.Up      // the operating system answers pings
-)
-
-// NodeStates lists the states of a node, the most urgent first.
-var NodeStates = []string{NodeFailed, NodeLooping, NodeStalled, NodeDown, NodeBooting, NodeService, NodeNetboot, NodeNew, NodeOff, NodeBooted, NodeUp}
-
-// NodeState is the present state of a node.
-type NodeState nodestate.NodeState
-
 // Finding explains a problem of one or more nodes or machines.
 type Finding struct {
 	Rule     string          `json:"rule" doc:"name of the rule that found the cause"`
@@ -102,9 +79,6 @@ type Remedy struct {
 	Command string `json:"command"`
 	Effect  string `json:"effect" doc:"the effect of the command in a few words"`
 }
-
-// Warning is a problem of the heads or of a setting, with a code for programs and a text for people.
-type Warning = finding.Warning
 
 // variable matches the parts of a message that may differ between nodes with the same problem: MAC addresses and UUIDs, long words
 // such as serial numbers, and numbers.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/hardware"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
@@ -23,15 +24,15 @@ type GroupProgress struct {
 }
 
 // isStarting reports whether a node starts its system. Later, a node without an answer probably has a firewall.
-func isStarting(s NodeState, now time.Time) bool {
-	return s.State == NodeBooted && now.Sub(s.Since) <= recentBoot
+func isStarting(s nodestate.NodeState, now time.Time) bool {
+	return s.State == nodestate.Booted && now.Sub(s.Since) <= recentBoot
 }
 
 func isProblem(state string) bool {
-	return state == NodeFailed || state == NodeLooping || state == NodeStalled || state == NodeDown
+	return state == nodestate.Failed || state == nodestate.Looping || state == nodestate.Stalled || state == nodestate.Down
 }
 
-func progressOf(inv *inventory.Inventory, states []NodeState, now time.Time) (all []GroupProgress) {
+func progressOf(inv *inventory.Inventory, states []nodestate.NodeState, now time.Time) (all []GroupProgress) {
 	wanted := boothistory.NewWanted(inv)
 	groups := map[inventory.ID]*GroupProgress{}
 	for _, s := range states {
@@ -51,7 +52,7 @@ func progressOf(inv *inventory.Inventory, states []NodeState, now time.Time) (al
 	return all
 }
 
-func (g *GroupProgress) count(s NodeState, wanted string, now time.Time) {
+func (g *GroupProgress) count(s nodestate.NodeState, wanted string, now time.Time) {
 	g.Nodes++
 	if wanted != "" && !slices.Contains(g.Wanted, wanted) {
 		g.Wanted = append(g.Wanted, wanted)
@@ -60,9 +61,9 @@ func (g *GroupProgress) count(s NodeState, wanted string, now time.Time) {
 	case s.Maintenance != "":
 	case isProblem(s.State):
 		g.Problems++
-	case s.State == NodeBooting || isStarting(s, now):
+	case s.State == nodestate.Booting || isStarting(s, now):
 		g.Booting++
-	case s.State != NodeUp && s.State != NodeBooted:
+	case s.State != nodestate.Up && s.State != nodestate.Booted:
 	case IsOutdated(s):
 		g.Outdated++
 	case wanted != "" && s.Version == wanted:
@@ -72,9 +73,9 @@ func (g *GroupProgress) count(s NodeState, wanted string, now time.Time) {
 
 // NodeOverview has the hardware and the files of a node, for the web page.
 type NodeOverview struct {
-	Hardware   []hardware.Fact `json:"hardware,omitempty" doc:"missing before the first report of the node"`
-	Comparison []GroupHardware `json:"comparison,omitempty" doc:"one element, with the differences of the node from its group"`
-	Files      []FileInfo      `json:"files"`
+	Hardware   []hardware.Fact          `json:"hardware,omitempty" doc:"missing before the first report of the node"`
+	Comparison []hardware.GroupHardware `json:"comparison,omitempty" doc:"one element, with the differences of the node from its group"`
+	Files      []FileInfo               `json:"files"`
 }
 
 func nodeOverviewOf(inv *inventory.Inventory, n *inventory.Node) NodeOverview {

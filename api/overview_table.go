@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -66,7 +67,7 @@ func (s *server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[NodeTa
 	return &body[NodeTable]{table}, err
 }
 
-func nodeRowsOf(inv *inventory.Inventory, states []NodeState) []NodeRow {
+func nodeRowsOf(inv *inventory.Inventory, states []nodestate.NodeState) []NodeRow {
 	renderer := newNodeRenderer(inv)
 	rows := make([]NodeRow, 0, len(states))
 	for _, s := range states {

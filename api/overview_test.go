@@ -6,6 +6,7 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -21,16 +22,16 @@ func TestOverview(t *testing.T) {
 			t.Fatal(err, r.Error)
 		}
 	}
-	slow := NodeState{Name: "node003", State: NodeBooting, Stage: "install.download", Since: now.Add(-time.Hour)}
-	states := []NodeState{
-		{Name: "node001", State: NodeUp, Since: now.Add(-time.Minute)},
-		{Name: "node002", State: NodeFailed, Stage: "install.partscript"},
+	slow := nodestate.NodeState{Name: "node003", State: nodestate.Booting, Stage: "install.download", Since: now.Add(-time.Hour)}
+	states := []nodestate.NodeState{
+		{Name: "node001", State: nodestate.Up, Since: now.Add(-time.Minute)},
+		{Name: "node002", State: nodestate.Failed, Stage: "install.partscript"},
 		slow,
-		{Name: "node004", State: NodeUp, Since: now.Add(-time.Hour)},
-		{Name: "deleted", State: NodeUp},
+		{Name: "node004", State: nodestate.Up, Since: now.Add(-time.Hour)},
+		{Name: "deleted", State: nodestate.Up},
 	}
 	want := Overview{
-		Time: now, Total: 4, Counts: map[string]int{NodeUp: 2, NodeFailed: 1, NodeBooting: 1}, Slowest: []NodeState{slow},
+		Time: now, Total: 4, Counts: map[string]int{nodestate.Up: 2, nodestate.Failed: 1, nodestate.Booting: 1}, Slowest: []nodestate.NodeState{slow},
 		Booting: 3, Stages: map[string]int{"node.up": 1, "install.partscript": 1, "install.download": 1},
 	}
 	for by, rows := range map[string][]OverviewRow{

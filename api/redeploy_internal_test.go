@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/nodestate"
 )
 
 func TestDeploymentInFormatNine(t *testing.T) {
@@ -13,7 +14,7 @@ func TestDeploymentInFormatNine(t *testing.T) {
 		t.Errorf("after a restore: %+v", restored)
 	}
 	for version, isRefused := range map[string]bool{"good": false, "failed": true} {
-		d := Deployment{Wanted: "failed", State: NodeState{Version: version, Outdated: isRefused}, Standing: &canary.Standing{Withheld: "failed"}}
+		d := Deployment{Wanted: "failed", State: nodestate.NodeState{Version: version, Outdated: isRefused}, Standing: &canary.Standing{Withheld: "failed"}}
 		d.adaptToFormatNine()
 		if (d.Refusal != "") != isRefused || d.State.Outdated {
 			t.Errorf("with the %s version: %+v", version, d)

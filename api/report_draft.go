@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/redact"
 )
 
@@ -73,7 +74,7 @@ func (d *draft) lacks(name, reason string) {
 }
 
 // nodesOf returns the nodes with details: the selected nodes, or without a selection the nodes with a problem.
-func (d *draft) nodesOf(states []NodeState, selected bool) (names []string) {
+func (d *draft) nodesOf(states []nodestate.NodeState, selected bool) (names []string) {
 	for _, s := range states {
 		if selected || isProblem(s.State) || s.Incomplete != "" {
 			names = append(names, s.Name)

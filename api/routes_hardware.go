@@ -11,9 +11,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// GroupHardware has the usual hardware of a group, and the nodes that differ.
-type GroupHardware = hardware.GroupHardware
-
 // NodeHardware is the hardware that the installer of a node has reported last.
 type NodeHardware struct {
 	Since time.Time `json:"since" doc:"time of the first report with this hardware"`
@@ -32,17 +29,17 @@ func hardwareRoutes(s *server) {
 	on(s, RoleReader, "GET", "/v1/hardware", "Compare the hardware of nodes with their groups", func(ctx context.Context, in *struct {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
 	},
-	) (*body[[]GroupHardware], error) {
+	) (*body[[]hardware.GroupHardware], error) {
 		inv := backend(ctx).View()
 		nodes, err := selectNodes(inv, "", in.Names)
 		if err != nil {
 			return nil, err
 		}
-		return &body[[]GroupHardware]{hardware.Compare(inv, nodes)}, nil
+		return &body[[]hardware.GroupHardware]{hardware.Compare(inv, nodes)}, nil
 	})
 }
 
 // Hardware compares the hardware of the selected nodes with their groups. An empty selection means all nodes.
-func (c *Client) Hardware(ctx context.Context, names string) ([]GroupHardware, error) {
-	return fetch[[]GroupHardware](ctx, c, "GET", "/v1/hardware?"+url.Values{"names": {names}}.Encode(), nil)
+func (c *Client) Hardware(ctx context.Context, names string) ([]hardware.GroupHardware, error) {
+	return fetch[[]hardware.GroupHardware](ctx, c, "GET", "/v1/hardware?"+url.Values{"names": {names}}.Encode(), nil)
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -25,14 +27,14 @@ type WebLink struct {
 
 // Overview has the states of all nodes in a compact form, because the web page loads the states every two seconds.
 type Overview struct {
-	Head    string         `json:"head" doc:"name of the answering head"`
-	Time    time.Time      `json:"time" doc:"clock of the answering head"`
-	Total   int            `json:"total" doc:"number of nodes"`
-	Counts  map[string]int `json:"counts" doc:"number of nodes in each state"`
-	Rows    []OverviewRow  `json:"rows"`
-	Booting int            `json:"booting" doc:"nodes that boot, have a problem, or have finished their boot in the last 15 minutes"`
-	Stages  map[string]int `json:"stages" doc:"number of these nodes by their last stage; node.up for a finished boot"`
-	Slowest []NodeState    `json:"slowest" doc:"booting nodes that have been booting for the longest time, at most 20"`
+	Head    string                `json:"head" doc:"name of the answering head"`
+	Time    time.Time             `json:"time" doc:"clock of the answering head"`
+	Total   int                   `json:"total" doc:"number of nodes"`
+	Counts  map[string]int        `json:"counts" doc:"number of nodes in each state"`
+	Rows    []OverviewRow         `json:"rows"`
+	Booting int                   `json:"booting" doc:"nodes that boot, have a problem, or have finished their boot in the last 15 minutes"`
+	Stages  map[string]int        `json:"stages" doc:"number of these nodes by their last stage; node.up for a finished boot"`
+	Slowest []nodestate.NodeState `json:"slowest" doc:"booting nodes that have been booting for the longest time, at most 20"`
 
 	Groups []GroupProgress `json:"groups,omitempty" doc:"progress towards the target versions"`
 }
@@ -46,8 +48,8 @@ type OverviewRow struct {
 
 // stateLetters are the letters of OverviewRow.States.
 var stateLetters = map[string]byte{
-	NodeFailed: 'f', NodeLooping: 'l', NodeStalled: 's', NodeDown: 'd', NodeBooting: 'b', NodeService: 'v', NodeNew: 'n',
-	NodeOff: 'o', NodeBooted: 'i', NodeUp: 'u', NodeNetboot: 'e', NodeMaintenance: 'm',
+	nodestate.Failed: 'f', nodestate.Looping: 'l', nodestate.Stalled: 's', nodestate.Down: 'd', nodestate.Booting: 'b', nodestate.Service: 'v', nodestate.New: 'n',
+	nodestate.Off: 'o', nodestate.Booted: 'i', nodestate.Up: 'u', nodestate.Netboot: 'e', NodeMaintenance: 'm',
 }
 
 const (
@@ -90,8 +92,8 @@ func overview(ctx context.Context, by string) (Overview, error) {
 }
 
 // overviewOf returns the overview of all nodes, with a row for each group, tag or switch.
-func overviewOf(inv *inventory.Inventory, states []NodeState, by string, now time.Time) Overview {
-	o := Overview{Time: now, Counts: map[string]int{}, Stages: map[string]int{}, Rows: []OverviewRow{}, Slowest: []NodeState{}}
+func overviewOf(inv *inventory.Inventory, states []nodestate.NodeState, by string, now time.Time) Overview {
+	o := Overview{Time: now, Counts: map[string]int{}, Stages: map[string]int{}, Rows: []OverviewRow{}, Slowest: []nodestate.NodeState{}}
 	rows := map[string]*OverviewRow{}
 	letters := map[string]*strings.Builder{}
 	for _, s := range states {
@@ -115,24 +117,24 @@ func overviewOf(inv *inventory.Inventory, states []NodeState, by string, now tim
 		o.Rows = append(o.Rows, *r)
 	}
 	slices.SortFunc(o.Rows, func(a, b OverviewRow) int { return inventory.Natural(a.Name, b.Name) })
-	slices.SortStableFunc(o.Slowest, func(a, b NodeState) int { return a.Since.Compare(b.Since) })
+	slices.SortStableFunc(o.Slowest, func(a, b nodestate.NodeState) int { return a.Since.Compare(b.Since) })
 	o.Slowest = o.Slowest[:min(len(o.Slowest), maxSlowest)]
 	return o
 }
 
 // countBoot counts the node if the node boots, or has finished a boot recently.
-func (o *Overview) countBoot(s NodeState) {
+func (o *Overview) countBoot(s nodestate.NodeState) {
 	stage := s.Stage
 	switch CountsAs(s) {
-	case NodeBooting:
+	case nodestate.Booting:
 		o.Slowest = append(o.Slowest, s)
-	case NodeFailed, NodeLooping, NodeStalled:
-	case NodeBooted:
+	case nodestate.Failed, nodestate.Looping, nodestate.Stalled:
+	case nodestate.Booted:
 		if !isStarting(s, o.Time) {
 			return
 		}
-		stage = inventory.StageSuccess // also of a local boot
-	case NodeUp:
+		stage = plan.StageSuccess // also of a local boot
+	case nodestate.Up:
 		if o.Time.Sub(s.Since) > recentBoot {
 			return
 		}

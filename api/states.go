@@ -3,12 +3,14 @@ package api
 import (
 	"context"
 	"net/url"
+
+	"github.com/clustervision/luna/internal/node/nodestate"
 )
 
 // BriefStatesBackend returns the states for lists of nodes. It is an optional part of a [Backend].
 type BriefStatesBackend interface {
 	// BriefStates is like States, but leaves out the comparison of settings, which renders the templates of every node.
-	BriefStates(ctx context.Context, names []string) []NodeState
+	BriefStates(ctx context.Context, names []string) []nodestate.NodeState
 }
 
 type statesQuery struct {
@@ -17,13 +19,13 @@ type statesQuery struct {
 }
 
 func (s *server) states() {
-	on(s, RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *statesQuery) (*body[[]NodeState], error) {
+	on(s, RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *statesQuery) (*body[[]nodestate.NodeState], error) {
 		states := backend(ctx).States
 		if in.Brief {
 			states = s.briefStates
 		}
 		if in.Names == "" {
-			return &body[[]NodeState]{states(ctx, nil)}, nil
+			return &body[[]nodestate.NodeState]{states(ctx, nil)}, nil
 		}
 		nodes, err := selectNodes(backend(ctx).View(), "", in.Names)
 		if err != nil {
@@ -33,11 +35,11 @@ func (s *server) states() {
 		for _, n := range nodes {
 			names = append(names, n.Name)
 		}
-		return &body[[]NodeState]{states(ctx, names)}, nil
+		return &body[[]nodestate.NodeState]{states(ctx, names)}, nil
 	})
 }
 
-func (s *server) briefStates(ctx context.Context, names []string) []NodeState {
+func (s *server) briefStates(ctx context.Context, names []string) []nodestate.NodeState {
 	if b, ok := backend(ctx).(BriefStatesBackend); ok {
 		return b.BriefStates(ctx, names)
 	}
@@ -45,6 +47,6 @@ func (s *server) briefStates(ctx context.Context, names []string) []NodeState {
 }
 
 // BriefStates is like [Client.States], but quicker, because the head can leave out the field Settings.
-func (c *Client) BriefStates(ctx context.Context, names string) ([]NodeState, error) {
-	return fetch[[]NodeState](ctx, c, "GET", "/v1/states?brief=true&names="+url.QueryEscape(names), nil)
+func (c *Client) BriefStates(ctx context.Context, names string) ([]nodestate.NodeState, error) {
+	return fetch[[]nodestate.NodeState](ctx, c, "GET", "/v1/states?brief=true&names="+url.QueryEscape(names), nil)
 }

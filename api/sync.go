@@ -15,38 +15,22 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// The types of the sync of running nodes.
-type (
-	// Setups has the files and accounts of many nodes, with their secrets.
-	Setups = nodesync.Setups
-	// SyncRequest has the options of a sync.
-	SyncRequest = nodesync.SyncRequest
-	// SyncResult is the result of a sync for one node.
-	SyncResult = nodesync.SyncResult
-	// SyncChange is a change of a node.
-	SyncChange = nodesync.SyncChange
-	// SyncReceipt tells the heads which files and accounts a sync has given to a node.
-	SyncReceipt = nodesync.Receipt
-	// Survey tells the heads which configured network cards a running node lacks.
-	Survey = nodesync.Survey
-)
-
 // SyncBackend records the results of syncs. It is an optional part of a [Backend].
 type SyncBackend interface {
-	RecordSyncs(ctx context.Context, receipts []SyncReceipt) error
+	RecordSyncs(ctx context.Context, receipts []nodesync.Receipt) error
 }
 
 // recorder passes records to the backend of a request, which may not support them.
 type recorder struct{}
 
-func (recorder) RecordSyncs(ctx context.Context, receipts []SyncReceipt) error {
+func (recorder) RecordSyncs(ctx context.Context, receipts []nodesync.Receipt) error {
 	if b, ok := backend(ctx).(SyncBackend); ok {
 		return b.RecordSyncs(ctx, receipts)
 	}
 	return inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot record syncs")
 }
 
-func (recorder) RecordSurveys(ctx context.Context, surveys []Survey) error {
+func (recorder) RecordSurveys(ctx context.Context, surveys []nodesync.Survey) error {
 	if b, ok := backend(ctx).(nodesync.Recorder); ok {
 		return b.RecordSurveys(ctx, surveys)
 	}
@@ -54,12 +38,12 @@ func (recorder) RecordSurveys(ctx context.Context, surveys []Survey) error {
 }
 
 // addReceipts gives a receipt to each node whose recorded files differ from those in its setup.
-func addReceipts(inv *inventory.Inventory, nodes []*inventory.Node, setups Setups) {
+func addReceipts(inv *inventory.Inventory, nodes []*inventory.Node, setups nodesync.Setups) {
 	settings := nodeconfig.Of(inv)
 	for i, n := range nodes {
 		sent, isKnown := nodestate.SentTo(n, nodestate.StatusOf(inv, n))
 		if isKnown && sent.Files != settings.Files(n) {
-			setups.Nodes[i].Receipt = &SyncReceipt{Node: n.Name, Boot: sent.Boot, Files: settings.Files(n)}
+			setups.Nodes[i].Receipt = &nodesync.Receipt{Node: n.Name, Boot: sent.Boot, Files: settings.Files(n)}
 		}
 	}
 }
@@ -95,11 +79,11 @@ func withoutNetboots(inv *inventory.Inventory, nodes []*inventory.Node) (others 
 
 // syncRoutes registers the operations for the sync of running nodes. Only the record of a sync needs a quorum.
 func syncRoutes(s *server) {
-	collect := func(ctx context.Context, selection string) (Setups, error) {
+	collect := func(ctx context.Context, selection string) (nodesync.Setups, error) {
 		inv := backend(ctx).View()
 		nodes, err := selectNodes(inv, "", selection)
 		if err != nil {
-			return Setups{}, err
+			return nodesync.Setups{}, err
 		}
 		nodes, leftOut := maintenance.LeaveOut(selection, nodes, maintenance.OfNode)
 		nodes, skipped := withoutNetboots(inv, nodes)
@@ -110,25 +94,25 @@ func syncRoutes(s *server) {
 		}
 		return setups, err
 	}
-	on(s, RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]SyncReceipt]) (*none, error) {
+	on(s, RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]nodesync.Receipt]) (*none, error) {
 		return &none{}, recorder{}.RecordSyncs(ctx, in.Body)
 	})
-	on(s, RoleOperator, "POST", "/v1/surveys", "Record which configured network cards running nodes lack", func(ctx context.Context, in *body[[]Survey]) (*none, error) {
+	on(s, RoleOperator, "POST", "/v1/surveys", "Record which configured network cards running nodes lack", func(ctx context.Context, in *body[[]nodesync.Survey]) (*none, error) {
 		return &none{}, recorder{}.RecordSurveys(ctx, in.Body)
 	})
 	on(s, RoleAdmin, "GET", "/v1/nodes/{name}/setup", "Show the files and accounts of nodes, with their secrets", func(ctx context.Context, in *struct {
 		Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 	},
-	) (*body[Setups], error) {
+	) (*body[nodesync.Setups], error) {
 		reveal(ctx, true)
 		setups, err := collect(ctx, in.Name)
 		if oldclient.Predates(ctx, inventory.FormatAccountDates) {
 			nodesync.WithoutDates(setups, time.Now())
 		}
-		return &body[Setups]{setups}, err
+		return &body[nodesync.Setups]{setups}, err
 	})
 	job(s, RoleAdmin, "/v1/nodes/{name}/sync", "Give running nodes their files and accounts, with the SSH keys of root on this head",
-		func(ctx context.Context, _ inventory.Asker, selection string, r SyncRequest, progress func(JobEvent)) error {
+		func(ctx context.Context, _ inventory.Asker, selection string, r nodesync.SyncRequest, progress func(JobEvent)) error {
 			if err := r.Check(); err != nil {
 				return err
 			}
@@ -149,7 +133,7 @@ func syncRoutes(s *server) {
 			for _, text := range setups.Warnings {
 				progress(JobEvent{Phase: phaseSync, Message: text})
 			}
-			done := func(result SyncResult) { progress(JobEvent{Phase: phaseSync, Sync: &result}) }
+			done := func(result nodesync.SyncResult) { progress(JobEvent{Phase: phaseSync, Sync: &result}) }
 			if err := nodesync.RunRecorded(ctx, setups, login, r, recorder{}, done); err != nil {
 				progress(JobEvent{Phase: phaseSync, Message: SyncNotRecorded + err.Error()})
 			}
@@ -164,22 +148,22 @@ const phaseSync = "sync"
 const SyncNotRecorded = "the heads have not recorded the sync, so they still list the nodes as outdated: "
 
 // RecordSyncs tells the heads which files and accounts a sync has given to nodes.
-func (c *Client) RecordSyncs(ctx context.Context, receipts []SyncReceipt) error {
+func (c *Client) RecordSyncs(ctx context.Context, receipts []nodesync.Receipt) error {
 	return c.do(ctx, "POST", "/v1/syncs", receipts, nil)
 }
 
 // RecordSurveys tells the heads which configured network cards running nodes lack.
-func (c *Client) RecordSurveys(ctx context.Context, surveys []Survey) error {
+func (c *Client) RecordSurveys(ctx context.Context, surveys []nodesync.Survey) error {
 	return c.do(ctx, "POST", "/v1/surveys", surveys, nil)
 }
 
 // Setups returns the files and accounts of the selected nodes.
-func (c *Client) Setups(ctx context.Context, nodes string) (Setups, error) {
-	return fetch[Setups](ctx, c, "GET", p("/v1/nodes/%s/setup", nodes), nil)
+func (c *Client) Setups(ctx context.Context, nodes string) (nodesync.Setups, error) {
+	return fetch[nodesync.Setups](ctx, c, "GET", p("/v1/nodes/%s/setup", nodes), nil)
 }
 
 // Sync makes the head give the selected nodes their files and accounts. The first event lists the nodes.
-func (c *Client) Sync(ctx context.Context, nodes string, r SyncRequest, progress func(JobEvent)) error {
+func (c *Client) Sync(ctx context.Context, nodes string, r nodesync.SyncRequest, progress func(JobEvent)) error {
 	_, err := c.job(ctx, p("/v1/nodes/%s/sync", nodes), r, progress)
 	return err
 }

@@ -10,20 +10,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// The messages between a rollout and the heads.
-type (
-	// TurnRequest has the results of a rollout, and the nodes that need a turn.
-	TurnRequest = canary.TurnRequest
-	// TurnWish asks for the turn of a node.
-	TurnWish = canary.TurnWish
-	// TurnResult is the result of a turn.
-	TurnResult = canary.TurnResult
-	// Turns has the nodes that may restart, or the canaries that keep them from it.
-	Turns = canary.Turns
-	// Standing is what the records of rollouts say about a node.
-	Standing = canary.Standing
-)
-
 // TurnBackend keeps the results of canaries for all rollouts. It is an optional part of a [RedeployBackend].
 type TurnBackend interface {
 	// AddStandings completes deployments. If the caller asks for no turns, an unproven canary also becomes a refusal.
@@ -31,7 +17,7 @@ type TurnBackend interface {
 	// Busy returns those of the nodes on which a rollout works.
 	Busy(inv *inventory.Inventory, nodes []*inventory.Node) []string
 	// Turns handles a request of a rollout.
-	Turns(ctx context.Context, r TurnRequest) (Turns, error)
+	Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error)
 }
 
 var errNoTurns = inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot redeploy nodes")
@@ -50,7 +36,7 @@ func turnRoutes(s *server) {
 		}
 		return &body[[]string]{b.Busy(inv, nodes)}, nil
 	})
-	on(s, RoleOperator, "POST", "/v1/turns", "Record the results of a rollout, and ask which nodes may restart", func(ctx context.Context, in *body[TurnRequest]) (*body[Turns], error) {
+	on(s, RoleOperator, "POST", "/v1/turns", "Record the results of a rollout, and ask which nodes may restart", func(ctx context.Context, in *body[canary.TurnRequest]) (*body[canary.Turns], error) {
 		b, ok := backend(ctx).(TurnBackend)
 		if !ok {
 			return nil, errNoTurns
@@ -62,7 +48,7 @@ func turnRoutes(s *server) {
 			actionOf(ctx).begin("POST /v1/turns (overrule)", inventory.CompressHostlist(in.Body.Overrule))
 		}
 		answer, err := b.Turns(ctx, in.Body)
-		return &body[Turns]{answer}, err
+		return &body[canary.Turns]{answer}, err
 	})
 }
 
@@ -85,8 +71,8 @@ func (c *Client) DeploymentsFor(ctx context.Context, nodes string, kexec bool, a
 }
 
 // Turns records the results of a rollout, and asks which nodes may restart.
-func (c *Client) Turns(ctx context.Context, r TurnRequest) (Turns, error) {
-	return fetch[Turns](ctx, c, "POST", "/v1/turns", r)
+func (c *Client) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error) {
+	return fetch[canary.Turns](ctx, c, "POST", "/v1/turns", r)
 }
 
 // Busy returns the selected nodes on which a rollout works.

@@ -157,9 +157,9 @@ func anyInterface(is func(PlanInterface) bool) func(Plan) bool {
 
 // isLinked reports whether an interface is more than a network card whose name shows its type.
 func isLinked(i PlanInterface) bool {
-	card := inventory.TypeEthernet
+	card := plan.TypeEthernet
 	if strings.HasPrefix(i.Name, "ib") {
-		card = inventory.TypeInfiniBand
+		card = plan.TypeInfiniBand
 	}
 	return i.Type != card || i.Parent != ""
 }

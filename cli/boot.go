@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/node/maintenance"
+	"github.com/clustervision/luna/internal/node/nodestate"
 )
 
 const (
@@ -92,7 +92,7 @@ func watchBoots(ctx context.Context, s *session, since, limit time.Duration) err
 			return false, nil // the next request can reach a different head
 		}
 		answered = now
-		states, _ = maintenance.LeaveOut(s.name, states, func(n api.NodeState) (name, reason string) { return n.Name, n.Maintenance })
+		states, _ = maintenance.LeaveOut(s.name, states, func(n nodestate.NodeState) (name, reason string) { return n.Name, n.Maintenance })
 		done := v.Update(states, now)
 		if interactive {
 			done = done || v.Interact(ctx, func() { live.Show(v.Text(s.stdout(), now, true), false) })

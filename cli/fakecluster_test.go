@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -123,7 +124,7 @@ func (h *testHead) Status(ctx context.Context) (api.ClusterStatus, error) {
 		s.Warnings = []string{"h2: does not answer since 2026-01-02 15:04:05", "h1: the disk \x1b[31mis full"}
 		s.Nodes = api.NodeCounts{Total: 512, Booting: 1, Failed: 499, Stalled: 1, Booted: 9, Service: 1, Silent: 1}
 		s.Service = []string{"node012", "node011"}
-		s.Problems = []api.NodeProblem{{Kind: api.NodeFailed, Stage: "install.partscript", Reason: "no /dev/nvme0n1\x1b[2J\u202e"}, {Kind: api.NodeStalled, Stage: "boot.request", Reason: "no report for 7m0s", Nodes: []string{"node003"}}}
+		s.Problems = []api.NodeProblem{{Kind: nodestate.Failed, Stage: "install.partscript", Reason: "no /dev/nvme0n1\x1b[2J\u202e"}, {Kind: nodestate.Stalled, Stage: "boot.request", Reason: "no report for 7m0s", Nodes: []string{"node003"}}}
 		for i := range 499 { // every third node, so that the hostlist is long
 			s.Problems[0].Nodes = append(s.Problems[0].Nodes, fmt.Sprintf("node%04d", 3*i))
 		}

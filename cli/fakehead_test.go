@@ -20,6 +20,7 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -110,7 +111,7 @@ func (h *testHead) Forwarded(context.Context, []byte) (api.Applied, error) {
 func (h *testHead) Self(context.Context) (api.HeadStatus, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s := api.HeadStatus{Name: "h1", Warnings: []string{}, Progress: map[string]api.Progress{}}
+	s := api.HeadStatus{Name: "h1", Warnings: []string{}, Progress: map[string]nodestate.Progress{}}
 	if _, ok := h.machine.View().Cluster(); ok {
 		s.Member, s.Leader, s.AppliedIndex, s.CommitIndex = true, "h1", h.index, h.index
 	}
@@ -166,29 +167,29 @@ func (h *testHead) Heads(ctx context.Context) ([]api.Head, error) {
 	return all, nil
 }
 
-func (h *testHead) Progress(_ context.Context, nodes []string) map[string]api.Progress {
-	p := map[string]api.Progress{}
+func (h *testHead) Progress(_ context.Context, nodes []string) map[string]nodestate.Progress {
+	p := map[string]nodestate.Progress{}
 	for _, n := range nodes {
-		p[n] = api.Progress{Percent: 66.666, Age: 3}
+		p[n] = nodestate.Progress{Percent: 66.666, Age: 3}
 	}
 	return p
 }
 
 // States returns the states of nodes, by their last report.
-func (h *testHead) States(_ context.Context, names []string) []api.NodeState {
-	all := []api.NodeState{}
+func (h *testHead) States(_ context.Context, names []string) []nodestate.NodeState {
+	all := []nodestate.NodeState{}
 	for n := range h.View().Nodes() {
 		if names != nil && !slices.Contains(names, n.Name) {
 			continue
 		}
-		s := api.NodeState{Name: n.Name, State: api.NodeNew}
+		s := nodestate.NodeState{Name: n.Name, State: nodestate.New}
 		if status, ok := h.View().Status(n.ID); ok {
-			s = api.NodeState{
-				Name: n.Name, State: api.NodeBooting, Stage: status.Stage, Since: status.Time, Reported: status.Time, Boot: status.Boots[0].Start,
+			s = nodestate.NodeState{
+				Name: n.Name, State: nodestate.Booting, Stage: status.Stage, Since: status.Time, Reported: status.Time, Boot: status.Boots[0].Start,
 				Up: status.Up, Percent: 66.666,
 			}
 			if s.Up {
-				s.State, s.Since, s.Percent = api.NodeUp, status.UpSince, 0
+				s.State, s.Since, s.Percent = nodestate.Up, status.UpSince, 0
 			}
 		}
 		all = append(all, s)

@@ -12,7 +12,8 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/initrd"
+	"github.com/clustervision/luna/internal/image/sandbox"
 	"github.com/clustervision/luna/internal/image/source"
 	"github.com/clustervision/luna/internal/settings/lineage"
 	"github.com/clustervision/luna/inventory"
@@ -26,7 +27,7 @@ const (
 )
 
 // Chroot returns the command lchroot, which is a separate program. The main function calls
-// [image.ChrootChild] first and then [Run].
+// [sandbox.ChrootChild] first and then [Run].
 func Chroot() *cobra.Command {
 	a := &app{}
 	return a.program(chrootCommand(a))
@@ -91,7 +92,7 @@ func doubtOfTree(img api.OSImage) string {
 
 // kernelOfBuild returns the kernel that a build would take from the local tree. "ANY" is Luna 1.2's word for the newest one.
 func kernelOfBuild(img api.OSImage) string {
-	kernels, err := image.Kernels(img.Path)
+	kernels, err := initrd.Kernels(img.Path)
 	if followsNewest := img.KernVer == "" || img.KernVer == "ANY"; followsNewest && err == nil {
 		return kernels[0].Version
 	}
@@ -126,13 +127,13 @@ func enter(ctx context.Context, s *session, name string, command []string) error
 		return nil
 	}
 	// Ctrl-C is handled by the command in the tree, which may continue.
-	code, err := image.Chroot(context.WithoutCancel(ctx), image.ChrootSpec{
+	code, err := sandbox.Chroot(context.WithoutCancel(ctx), sandbox.ChrootSpec{
 		Tree: img.Path, Name: img.Name, KernelVersion: kernelOfBuild(img), Command: command,
 		Stdin: s.cmd.InOrStdin(), Stdout: s.stdout(), Stderr: s.cmd.ErrOrStderr(),
 		User: os.Getenv("SUDO_USER"),
 		Warn: func(m string) { s.warn("%s", m) },
 	})
-	var locked *image.LockedError
+	var locked *sandbox.LockedError
 	switch {
 	case errors.As(err, &locked):
 		return &exitError{exitInUse, err}

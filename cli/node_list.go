@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/node/maintenance"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -163,7 +164,7 @@ func (l *nodeListing) borderedTable(nodes []view.Node) *view.Table {
 }
 
 // statesFunc is the method States or BriefStates of a client.
-type statesFunc = func(ctx context.Context, names string) ([]api.NodeState, error)
+type statesFunc = func(ctx context.Context, names string) ([]nodestate.NodeState, error)
 
 // withStates adds the present states to the nodes of the command.
 func withStates(ctx context.Context, s *session, nodes []api.Node, method statesFunc) ([]view.Node, error) {
@@ -174,8 +175,8 @@ func withStates(ctx context.Context, s *session, nodes []api.Node, method states
 	return joinStates(nodes, states), nil
 }
 
-func joinStates(nodes []api.Node, states []api.NodeState) []view.Node {
-	byName := make(map[string]api.NodeState, len(states))
+func joinStates(nodes []api.Node, states []nodestate.NodeState) []view.Node {
+	byName := make(map[string]nodestate.NodeState, len(states))
 	for _, state := range states {
 		byName[state.Name] = state
 	}
@@ -203,7 +204,7 @@ Nodes with the same state and reason share a row. luna boot follows booting node
 			if err != nil {
 				return err
 			}
-			states := make([]api.NodeState, len(nodes))
+			states := make([]nodestate.NodeState, len(nodes))
 			for i, n := range nodes {
 				states[i] = n.Details
 			}
@@ -249,7 +250,7 @@ func takeStates(ctx context.Context, s *session) (states []string) {
 			_, err := s.NodesNamed(ctx, word)
 			return err == nil
 		}
-		return !slices.Contains(api.NodeStates, word)
+		return !slices.Contains(nodestate.All, word)
 	}
 	args := s.cmd.Flags().Args()
 	for len(args) > 0 {

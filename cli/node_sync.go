@@ -75,7 +75,7 @@ does not exist.
 
 // syncing has the options of luna node sync.
 type syncing struct {
-	api.SyncRequest
+	nodesync.SyncRequest
 	out        output
 	keys       []string
 	knownHosts string
@@ -84,7 +84,7 @@ type syncing struct {
 
 func (o *syncing) run(ctx context.Context, s *session) error {
 	var nodes []string
-	done, counting := map[string]api.SyncResult{}, terminal.Is(s.cmd.ErrOrStderr())
+	done, counting := map[string]nodesync.SyncResult{}, terminal.Is(s.cmd.ErrOrStderr())
 	err := o.sync(ctx, s, func(e api.JobEvent) {
 		if e.Message != "" {
 			s.warn("%s", e.Message)
@@ -101,11 +101,11 @@ func (o *syncing) run(ctx context.Context, s *session) error {
 	if err != nil && len(nodes) == 0 {
 		return err
 	}
-	results, byState := make([]api.SyncResult, len(nodes)), map[string][]string{}
+	results, byState := make([]nodesync.SyncResult, len(nodes)), map[string][]string{}
 	for i, name := range nodes {
 		r, ok := done[name]
 		if !ok {
-			r = api.SyncResult{Node: name, State: nodesync.Missed, Error: fmt.Sprint("no result: ", err)}
+			r = nodesync.SyncResult{Node: name, State: nodesync.Missed, Error: fmt.Sprint("no result: ", err)}
 		}
 		results[i], byState[r.State] = r, append(byState[r.State], name)
 	}
@@ -146,7 +146,7 @@ func (o *syncing) sync(ctx context.Context, s *session, progress func(api.JobEve
 	for _, text := range setups.Warnings {
 		progress(api.JobEvent{Message: text})
 	}
-	done := func(r api.SyncResult) { progress(api.JobEvent{Sync: &r}) }
+	done := func(r nodesync.SyncResult) { progress(api.JobEvent{Sync: &r}) }
 	if err := nodesync.RunRecorded(ctx, setups, login, o.SyncRequest, s, done); err != nil {
 		progress(api.JobEvent{Message: api.SyncNotRecorded + err.Error()})
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/sandbox"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
@@ -26,7 +26,7 @@ import (
 var update = flag.Bool("update", false, "write the goldens of testdata/script anew")
 
 func TestMain(m *testing.M) {
-	image.ChrootChild() // lchroot starts the test binary again
+	sandbox.ChrootChild() // lchroot starts the test binary again
 	time.Local = time.UTC
 	program := func(root func() *cobra.Command) func() {
 		return func() {
@@ -124,7 +124,7 @@ func (h *testHead) arrange(args ...string) error {
 		}}}})
 	case "up":
 		return h.propose(inventory.RecordStatus{Statuses: []inventory.NodeStatus{
-			{Name: args[1], Status: inventory.Status{Stage: inventory.StageSuccess, Time: time.Now(), Head: "h1"}},
+			{Name: args[1], Status: inventory.Status{Stage: plan.StageSuccess, Time: time.Now(), Head: "h1"}},
 			{Name: args[1], Status: inventory.Status{Up: true, UpSince: time.Now()}},
 		}})
 	case "hardware": // NODE, and the slots with a DIMM

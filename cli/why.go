@@ -73,7 +73,7 @@ func surveyNodes(ctx context.Context, s *session) {
 	defer cancel()
 	head := s.within(surveyTimeout)
 	states, err := head.BriefStates(ctx, s.name)
-	mayRun := func(state api.NodeState) bool { return nodestate.MayRun(state) }
+	mayRun := func(state nodestate.NodeState) bool { return nodestate.MayRun(state) }
 	if err != nil || !slices.ContainsFunc(states, mayRun) { // a deployment costs the head a look at the whole group
 		return
 	}
@@ -91,7 +91,7 @@ func surveyNodes(ctx context.Context, s *session) {
 	cluster := &rollout.Remote{Head: head, Login: login, Port: nodesync.DefaultPort}
 	defer logOut(cluster)
 	var all sync.WaitGroup
-	surveys := make([]api.Survey, len(nodes))
+	surveys := make([]nodesync.Survey, len(nodes))
 	for i, d := range nodes {
 		all.Go(func() { surveys[i], _ = cluster.LogIn(ctx, d) })
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -19,7 +20,7 @@ func (h *testHead) Why(_ context.Context, nodes []string) []api.Finding {
 	}
 	return []api.Finding{
 		{
-			Rule: "disk-missing", Nodes: []string{"node001"}, Others: []string{"node003", "node004"}, State: api.NodeFailed, Since: created,
+			Rule: "disk-missing", Nodes: []string{"node001"}, Others: []string{"node003", "node004"}, State: nodestate.Failed, Since: created,
 			Problem: "failed at install.partscript", Cause: "the machine has no disk /dev/nvme0n1",
 			Output:   []string{"wipefs: error: /dev/nvme0n1: probing initialization failed: No such file or directory", "the partscript failed: exit status 1\x1b[2J"},
 			Change:   &api.RelatedChange{ID: 12, Time: created, By: "eva", Objects: []string{"group/compute"}, Fields: []string{"partscript"}},

@@ -36,23 +36,23 @@ func TestWaitForAddress(t *testing.T) {
 		c.change(t, 10*time.Minute, tt.document)
 		c.facts.Cluster.Findings = reserved.Waits(c.View())
 		c.facts.Power = map[string]api.PowerResult{"node001": {Error: "wrong password"}}
-		for _, state := range api.NodeStates {
+		for _, state := range nodestate.All {
 			for _, selected := range [][]string{nil, {"node001"}} {
-				if all := c.explain(api.NodeState{State: state}, selected...); len(all) == 0 || slices.ContainsFunc(all, func(f api.Finding) bool {
+				if all := c.explain(nodestate.NodeState{State: state}, selected...); len(all) == 0 || slices.ContainsFunc(all, func(f api.Finding) bool {
 					return f.Rule != tt.rule || len(f.Nodes) == 0
 				}) {
 					t.Errorf("%s, %s, selection %v: %+v", tt.rule, state, selected, all)
 				}
 			}
 		}
-		writeFinding(&text, ruleFor(t, tt.rule, c.explain(api.NodeState{State: api.NodeNew}, "node001")))
+		writeFinding(&text, ruleFor(t, tt.rule, c.explain(nodestate.NodeState{State: nodestate.New}, "node001")))
 		for _, line := range slices.Concat(finding.Texts(c.facts.Cluster.Findings), reserved.Status(c.View())) {
 			text.WriteString("status: " + line + "\n")
 		}
 
 		c.answer(t, time.Minute, false, "node001", "node002")
 		c.facts.Cluster.Findings = reserved.Waits(c.View())
-		if all := c.explain(api.NodeState{State: api.NodeNew}); slices.ContainsFunc(all, func(f api.Finding) bool { return f.Rule == tt.rule }) {
+		if all := c.explain(nodestate.NodeState{State: nodestate.New}); slices.ContainsFunc(all, func(f api.Finding) bool { return f.Rule == tt.rule }) {
 			t.Errorf("%s, after the last answer: %+v", tt.rule, all)
 		}
 	}

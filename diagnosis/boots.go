@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
@@ -171,7 +170,7 @@ func (n *node) recentBoots() []string {
 
 // loop returns the boots since the start of the state looping.
 func (n *node) loop() []inventory.Boot {
-	if n.state.State != api.NodeLooping {
+	if n.state.State != nodestate.Looping {
 		return nil
 	}
 	return n.boots[max(0, len(n.boots)-n.state.Boots):]
@@ -187,7 +186,7 @@ func restartsInstalled(n *node) *match {
 }
 
 func restartsEarly(n *node) *match {
-	if n.state.State != api.NodeLooping {
+	if n.state.State != nodestate.Looping {
 		return nil
 	}
 	m := n.withGroup(because(n.recentBoots()...))
@@ -251,7 +250,7 @@ func hasOnlyRequested(n *node) *match {
 
 // networkIsSilent returns a match if several nodes of a network no longer answer, and no node answers.
 func networkIsSilent(n *node) *match {
-	if n.state.State != api.NodeDown || n.network == nil || n.site.answers[n.network.ID] || n.site.silent[n.network.ID] < 2 {
+	if n.state.State != nodestate.Down || n.network == nil || n.site.answers[n.network.ID] || n.site.silent[n.network.ID] < 2 {
 		return nil
 	}
 	return n.withGroup(because())
@@ -282,7 +281,7 @@ func (n *node) stoppedAtStart() bool {
 }
 
 func installerStopped(n *node) *match {
-	if !strings.HasPrefix(n.status.Stage, "install.") || n.state.State != api.NodeStalled {
+	if !strings.HasPrefix(n.status.Stage, "install.") || n.state.State != nodestate.Stalled {
 		return nil
 	}
 	m := because("last report " + n.site.ago(n.status.Time) + ", head " + n.status.Head)
@@ -306,14 +305,14 @@ func runsScript(n *node) *match {
 
 // isBootingNormally only applies to selected nodes, because a normal boot is no problem of the cluster.
 func isBootingNormally(n *node) *match {
-	if n.state.State != api.NodeBooting && n.state.State != api.NodeBooted || !n.site.selected[n.Name] {
+	if n.state.State != nodestate.Booting && n.state.State != nodestate.Booted || !n.site.selected[n.Name] {
 		return nil
 	}
 	return n.withGroup(because(n.lastSteps()...))
 }
 
 func unexplained(n *node) *match {
-	if n.state.State == api.NodeBooting {
+	if n.state.State == nodestate.Booting {
 		return nil
 	}
 	return n.withGroup(because(n.lastSteps()...))
@@ -491,7 +490,7 @@ func hasWrongPort(n *node) *match {
 
 // isOutdated leaves out nodes with localboot: these nodes are meant to keep their version.
 func isOutdated(n *node) *match {
-	if n.state.State != api.NodeUp || !n.state.Outdated || n.staysLocal || n.isLocal {
+	if n.state.State != nodestate.Up || !n.state.Outdated || n.staysLocal || n.isLocal {
 		return nil
 	}
 	return n.withGroup(because()).with("version", n.state.Version).with("wanted", n.state.Wanted)

@@ -106,7 +106,7 @@ func (n *node) effectiveFields(fields []string) []string {
 		fields = append(fields, reach.Pack)
 	}
 	script := strings.TrimPrefix(n.status.Stage, "install.")
-	if slices.Contains(fields, script) && n.state.State != api.NodeLooping {
+	if slices.Contains(fields, script) && n.state.State != nodestate.Looping {
 		// The cause is in the script that has failed or does not end, and not in the remaining scripts.
 		return slices.DeleteFunc(fields, func(f string) bool { return strings.HasSuffix(f, "script") && f != script })
 	}

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -48,7 +48,7 @@ func afterChanges(b *testing.B, nodes int, document string) Facts {
 	for n := range c.View().Nodes() {
 		all = append(all, n)
 		f.Selected = append(f.Selected, n.Name)
-		f.States = append(f.States, api.NodeState{Name: n.Name, State: api.NodeUp})
+		f.States = append(f.States, nodestate.NodeState{Name: n.Name, State: nodestate.Up})
 	}
 	c.install(b, 44*time.Hour, all...)
 	for i := range 1000 {

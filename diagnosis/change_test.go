@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -201,7 +202,7 @@ func (s *story) finding(rule, state string) api.Finding {
 	s.t.Helper()
 	s.facts.RefusesSSH = map[string]bool{"node001": rule == ruleNoSSH}
 	wanted := s.wanted().ID
-	return ruleFor(s.t, rule, s.explain(api.NodeState{State: state, Version: s.version, Wanted: wanted, Outdated: wanted != s.version}, "node001"))
+	return ruleFor(s.t, rule, s.explain(nodestate.NodeState{State: state, Version: s.version, Wanted: wanted, Outdated: wanted != s.version}, "node001"))
 }
 
 // blamed returns the words of the changes in a finding, the oldest first.
@@ -224,7 +225,7 @@ func TestAllChangesThatReachedTheNode(t *testing.T) {
 		again := rapid.SliceOfN(rapid.SampledFrom([]string{"1m", "20m"}), 0, 4).Draw(r, "further boots")
 		between := rapid.Permutation(slices.Concat(all[good:bad], again)).Draw(r, "order")
 		s := newStory(t, "1m", slices.Concat(all[:good], []string{"25h"}, between, []string{"2m"}, all[bad:])...)
-		f := s.finding(ruleNoSSH, api.NodeUp)
+		f := s.finding(ruleNoSSH, nodestate.Up)
 		want := slices.DeleteFunc(between, func(word string) bool { return reaching[word] == "" })
 		if s.blamed(f) != strings.Join(want, " ") || len(f.Changes) != len(want) {
 			r.Fatalf("changes %q, want %q: %+v", s.blamed(f), want, f)
@@ -275,7 +276,7 @@ func TestChangesBeforeAMissingSSHServer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			words := strings.Fields(tc.words)
 			s := newStory(t, words[0], words[1:]...)
-			f := s.finding(ruleNoSSH, api.NodeUp)
+			f := s.finding(ruleNoSSH, nodestate.Up)
 			text := fmt.Sprint(f.Evidence)
 			for _, r := range f.Remedies {
 				text += "\n" + r.Command
@@ -290,7 +291,7 @@ func TestChangesBeforeAMissingSSHServer(t *testing.T) {
 func TestTooLittleMemoryForACompressedRoot(t *testing.T) {
 	s := newStory(t, "1m", `{"groups": {"compute": {"root": "compressed"}}}`, "1m", "node-opts", "mode")
 	s.boot(inventory.Status{Stage: boot.StagePartScript, Failed: true, Message: "the installation needs 271 MiB of memory, but only 166 of 220 MiB are free"})
-	f := s.finding("memory", api.NodeFailed)
+	f := s.finding("memory", nodestate.Failed)
 	if s.blamed(f) != "node-opts" || strings.Contains(fmt.Sprint(f.Remedies), "compressed") {
 		t.Errorf("%+v", f)
 	}
@@ -306,7 +307,7 @@ func TestChangesBeforeAnErrorOfTheInstaller(t *testing.T) {
 	} {
 		s := newStory(t, "2h", "group-var", "listed-var", "mode", "account", "script")
 		s.boot(inventory.Status{Stage: boot.StageSuccess, Run: "r", Number: 1, Problems: []string{tc.problem}})
-		f := s.finding(tc.rule, api.NodeUp)
+		f := s.finding(tc.rule, nodestate.Up)
 		if s.blamed(f) != tc.blamed || strings.Contains(fmt.Sprint(f.Remedies), "script") != (tc.blamed == "script") {
 			t.Errorf("%s: changes %q: %v", tc.problem, s.blamed(f), f.Remedies)
 		}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -30,7 +30,7 @@ func TestCostOfAFindingForEachNode(t *testing.T) {
 		var reports inventory.RecordStatus
 		for i := range nodes {
 			name := fmt.Sprint("n", i)
-			f.States = append(f.States, api.NodeState{Name: name, State: api.NodeFailed})
+			f.States = append(f.States, nodestate.NodeState{Name: name, State: nodestate.Failed})
 			for _, s := range refusedDisks("the kept /data is ext4. To permit this: luna node reinstall " + name + " --erase-kept") {
 				s.Time = now.Add(-time.Minute)
 				s.Version = firstVersion

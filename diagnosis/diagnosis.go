@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/topology"
 	"github.com/clustervision/luna/internal/text/finding"
@@ -21,7 +22,7 @@ import (
 type Facts struct {
 	Now       time.Time
 	Inventory *inventory.Inventory
-	States    []api.NodeState            // of all nodes, or of the result of Related
+	States    []nodestate.NodeState      // of all nodes, or of the result of Related
 	Selected  []string                   // names of the nodes to explain; nil: the whole cluster
 	Events    []api.Event                // of nodes and unknown machines, sorted by time
 	Machines  []api.Machine              // unknown machines
@@ -72,9 +73,9 @@ func Explain(f Facts) []api.Finding {
 // installed node has a cause only if the node is selected. The same is true for a node that an administrator has switched off,
 // or has sent to a netboot entry.
 func (s *site) explain(n *node) {
-	isUp := n.state.State == api.NodeUp
+	isUp := n.state.State == nodestate.Up
 	works := isUp && !s.RefusesSSH[n.Name]
-	isQuiet := n.state.State == api.NodeBooted || n.state.State == api.NodeOff || n.state.State == api.NodeNetboot
+	isQuiet := n.state.State == nodestate.Booted || n.state.State == nodestate.Off || n.state.State == nodestate.Netboot
 	explained := works || isQuiet && !s.selected[n.Name]
 	for i := range rules {
 		r := &rules[i]
@@ -174,32 +175,32 @@ func (s *site) complete(f *draft) api.Finding {
 // symptom describes the state of a node in a sentence without the name of the node.
 func (n *node) symptom() string {
 	switch n.state.State {
-	case api.NodeFailed:
+	case nodestate.Failed:
 		return "failed at " + cmp.Or(n.state.Stage, n.status.Stage)
-	case api.NodeLooping:
+	case nodestate.Looping:
 		return fmt.Sprintf("boots again and again: %d boots", n.state.Boots)
-	case api.NodeStalled, api.NodeBooted:
+	case nodestate.Stalled, nodestate.Booted:
 		if n.isLocal {
 			return "was sent to its own disk, and has not answered a ping"
 		}
-		if n.state.State == api.NodeBooted || n.status.Stage == inventory.StageSuccess {
+		if n.state.State == nodestate.Booted || n.status.Stage == plan.StageSuccess {
 			return "is installed, and has not answered a ping"
 		}
 		return "has sent no report since " + cmp.Or(n.state.Stage, n.status.Stage)
-	case api.NodeDown:
+	case nodestate.Down:
 		if n.state.Stage == nodestate.StagePowerOn {
 			return "has not booted after the command to start"
 		}
 		return "was up, and does not answer pings"
-	case api.NodeService:
+	case nodestate.Service:
 		return "is in service mode"
-	case api.NodeNetboot:
+	case nodestate.Netboot:
 		return "runs a netboot entry"
-	case api.NodeNew:
+	case nodestate.New:
 		return "has never booted from a head"
-	case api.NodeOff:
+	case nodestate.Off:
 		return "was switched off by an administrator"
-	case api.NodeUp:
+	case nodestate.Up:
 		return "is up, with a problem"
 	}
 	if stage := cmp.Or(n.state.Stage, n.status.Stage); stage != "" {
@@ -235,11 +236,11 @@ func (n *node) rackTag() string { return topology.RackTag(n.Node) }
 // urgency returns the position of a finding in the list.
 func urgency(f api.Finding) int {
 	order := []string{
-		stateNoLeader, api.NodeFailed, api.NodeLooping, api.NodeStalled, api.NodeDown, stateHead, stateMachine,
-		api.NodeBooting, api.NodeService, api.NodeNetboot, api.NodeNew, api.NodeOff, api.NodeBooted, api.NodeUp,
+		stateNoLeader, nodestate.Failed, nodestate.Looping, nodestate.Stalled, nodestate.Down, stateHead, stateMachine,
+		nodestate.Booting, nodestate.Service, nodestate.Netboot, nodestate.New, nodestate.Off, nodestate.Booted, nodestate.Up,
 	}
 	if f.Rule == ruleNoSSH { // the node is up, but nobody can use it
-		return slices.Index(order, api.NodeDown)
+		return slices.Index(order, nodestate.Down)
 	}
 	return slices.Index(order, f.State)
 }

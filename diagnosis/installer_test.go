@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,7 +17,7 @@ func TestInstallerTooOld(t *testing.T) {
 	old.Features = []string{boot.InstallerBase}
 	c.do(t, time.Hour, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: old})
 	c.change(t, time.Hour, `{"networks": {"cluster": {"mtu": 9000}}}`)
-	f := ruleFor(t, "installer-too-old", c.explain(api.NodeState{State: api.NodeNew}))
+	f := ruleFor(t, "installer-too-old", c.explain(nodestate.NodeState{State: nodestate.New}))
 	if got := f.Remedies[0].Command; got != "luna osimage build compute" {
 		t.Errorf("remedy %q", got)
 	}
@@ -27,7 +27,7 @@ func TestOtherArchitecture(t *testing.T) {
 	c := newCluster(t)
 	message := boot.MessageOtherProcessor + " arm64, but version 0123456789abcdef of osimage 'compute' is for amd64: move node"
 	c.do(t, time.Hour, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: inventory.Status{Stage: inventory.StageRequest, Failed: true, Message: message}}}})
-	f := ruleFor(t, "other-architecture", c.explain(api.NodeState{State: api.NodeFailed}))
+	f := ruleFor(t, "other-architecture", c.explain(nodestate.NodeState{State: nodestate.Failed}))
 	if want := "the machine has the architecture arm64, and osimage compute is for amd64"; f.Cause != want {
 		t.Errorf("the cause is %q, want %q", f.Cause, want)
 	}
@@ -40,7 +40,7 @@ func TestDisksWithoutTools(t *testing.T) {
 	v.Features, v.DiskTools = boot.InstallerFeatures([]byte(boot.InstallerMark)), []string{"mkswap"}
 	c.do(t, time.Hour, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v})
 	c.change(t, time.Hour, `{"groups": {"compute": {"root": "disk"}}}`)
-	f := ruleFor(t, "disks-without-tools", c.explain(api.NodeState{State: api.NodeNew}))
+	f := ruleFor(t, "disks-without-tools", c.explain(nodestate.NodeState{State: nodestate.New}))
 	if got := strings.Join(f.Evidence, "\n"); !strings.Contains(got, "mkfs.ext4") {
 		t.Errorf("the evidence is %q", got)
 	}

@@ -52,7 +52,7 @@ var netbootRules = []rule{
 }
 
 func runsEntry(n *node) *match {
-	if n.state.State != api.NodeNetboot {
+	if n.state.State != nodestate.Netboot {
 		return nil
 	}
 	return because("the node received its boot script "+n.site.ago(n.status.Time)).with("entry", n.state.Netboot)
@@ -95,7 +95,7 @@ func netbootNotes(f Facts) (notes []api.Finding) {
 	}
 	for _, entry := range slices.Sorted(maps.Keys(byEntry)) {
 		notes = append(notes, api.Finding{
-			Rule: "netboot-selected", Note: true, Nodes: byEntry[entry], Others: []string{}, State: api.NodeUp, Evidence: []string{},
+			Rule: "netboot-selected", Note: true, Nodes: byEntry[entry], Others: []string{}, State: nodestate.Up, Evidence: []string{},
 			Problem: "has a netboot entry", Cause: "the next boot starts netboot entry " + entry + " instead of the osimage",
 			Remedies: []api.Remedy{{Command: "luna netboot show " + entry, Effect: "show which nodes start the entry once, and which at each boot"}},
 		})

@@ -60,7 +60,7 @@ func Notes(f Facts) (notes []api.Finding) {
 	for _, s := range f.States {
 		n, exists := f.Inventory.Node(s.Name)
 		isAsked := (f.Selected == nil || isSelected[s.Name]) && s.Maintenance == ""
-		runs := s.State == api.NodeUp || nodestate.MayRun(s)
+		runs := s.State == nodestate.Up || nodestate.MayRun(s)
 		if exists && isAsked && runs && !s.Outdated {
 			need := settings.Need(n)
 			isSkipped := need == nodeconfig.Unknown && f.Inventory.BootsLocally(n) // by the advised redeployment
@@ -82,7 +82,7 @@ func Notes(f Facts) (notes []api.Finding) {
 			advice[i].Command += site.spareDrafts(r, nodes...)
 		}
 		notes = append(notes, api.Finding{
-			Rule: note.rule, Note: true, Nodes: nodes, Others: []string{}, State: api.NodeUp, Problem: note.problem, Cause: note.cause,
+			Rule: note.rule, Note: true, Nodes: nodes, Others: []string{}, State: nodestate.Up, Problem: note.problem, Cause: note.cause,
 			Evidence: changedSince(f, nodes[0]), Remedies: published(site.withErasures(advice, nodes)),
 		})
 	}
@@ -101,7 +101,7 @@ func maintenanceNotes(f Facts) (notes []api.Finding) {
 		}
 		state := strings.TrimSuffix(s.Name+" is "+s.State+": "+s.Reason, ": ")
 		notes = append(notes, api.Finding{
-			Rule: "maintenance", Note: true, Nodes: []string{s.Name}, Others: []string{}, State: api.NodeUp, Evidence: []string{state},
+			Rule: "maintenance", Note: true, Nodes: []string{s.Name}, Others: []string{}, State: nodestate.Up, Evidence: []string{state},
 			Problem: "is in maintenance", Cause: s.Maintenance,
 			Remedies: []api.Remedy{{Command: "luna node set " + s.Name + " maintenance=", Effect: "after the repair: return the node to service"}},
 		})
@@ -168,7 +168,7 @@ func (s *site) erasureNotes() (notes []api.Finding) {
 		subjects := finding.Subjects{"nodes": inventory.CompressHostlist(nodes[w])}
 		advice := remedies{try("luna log", "show which change has led to it"), try(w.prevention, "keep the data")}
 		notes = append(notes, api.Finding{
-			Rule: "pending-wipe", Note: true, Nodes: nodes[w], Others: []string{}, State: api.NodeUp, Evidence: []string{},
+			Rule: "pending-wipe", Note: true, Nodes: nodes[w], Others: []string{}, State: nodestate.Up, Evidence: []string{},
 			Problem: "has a pending wipe", Cause: "the next boot erases " + w.data,
 			Remedies: published(subjects.Remedies(advice)),
 		})

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -24,7 +24,7 @@ func TestNoteAboutChangedSettings(t *testing.T) {
 	cases["reload"] = "without evidence" // the node gets the command, which has no effect on a boot
 	for words, want := range cases {
 		s := newStory(t, "1m", strings.Fields(words)...)
-		f := Facts{Now: now, Inventory: s.View(), Selected: []string{"node001"}, States: []api.NodeState{{Name: "node001", State: api.NodeUp}}}
+		f := Facts{Now: now, Inventory: s.View(), Selected: []string{"node001"}, States: []nodestate.NodeState{{Name: "node001", State: nodestate.Up}}}
 		got := ""
 		for _, note := range Notes(f) {
 			got += append(note.Evidence, "without evidence")[0]
@@ -43,7 +43,7 @@ func TestNoteNamesOnlyAffectedNodes(t *testing.T) {
 		for n := range s.View().Nodes() {
 			s.install(t, s.ago, n)
 			f.Selected = append(f.Selected, n.Name)
-			f.States = append(f.States, api.NodeState{Name: n.Name, State: api.NodeUp})
+			f.States = append(f.States, nodestate.NodeState{Name: n.Name, State: nodestate.Up})
 		}
 		s.play(word)
 		f.Inventory = s.View()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
@@ -32,7 +33,7 @@ func (n *node) onset(stable time.Duration) onset {
 	if len(n.boots) == 0 || n.status.Stage == "" {
 		return o
 	}
-	if n.state.State == api.NodeDown && !n.stoppedAtStart() {
+	if n.state.State == nodestate.Down && !n.stoppedAtStart() {
 		present := n.boots[len(n.boots)-1]
 		o.from = present.Start
 		o.worked[present.Version] = true
@@ -42,7 +43,7 @@ func (n *node) onset(stable time.Duration) onset {
 	o.bad = n.boots[o.first]
 	o.to = nodestate.LastSettings(o.bad)
 	for i, b := range n.boots[:o.first] {
-		if n.state.State == api.NodeUp || n.state.State == api.NodeBooted { // only a redeployment has tested these systems
+		if n.state.State == nodestate.Up || n.state.State == nodestate.Booted { // only a redeployment has tested these systems
 			if n.wasRejected(i) {
 				continue
 			}
@@ -80,7 +81,7 @@ func (n *node) firstBadBoot() int {
 	}
 	// An attempt to repair the problem is not the cause. So the problem begins with the first boot that has the same end.
 	// But a short boot that has started its system looks the same with and without the problem.
-	started := n.hasStarted() || boothistory.Reached(example, inventory.StageUp) || boothistory.Reached(example, inventory.StageSuccess) && n.pingEvidence() == nil
+	started := n.hasStarted() || boothistory.Reached(example, inventory.StageUp) || boothistory.Reached(example, plan.StageSuccess) && n.pingEvidence() == nil
 	for !started && first > 0 && endsLike(n.boots[first-1], example) && !n.wasGood(first-1, example, nodestate.Stable) {
 		first--
 	}
@@ -103,8 +104,8 @@ func (n *node) wasGood(i int, bad inventory.Boot, stable time.Duration) bool {
 	if boothistory.Reached(b, inventory.StageUp) {
 		return !boothistory.Reached(bad, inventory.StageUp) && !n.hasStarted() || nodestate.UpTime(b, end) >= stable
 	}
-	installed, ok := b.At(inventory.StageSuccess)
-	if !ok || !boothistory.Reached(bad, inventory.StageSuccess) {
+	installed, ok := b.At(plan.StageSuccess)
+	if !ok || !boothistory.Reached(bad, plan.StageSuccess) {
 		return ok
 	}
 	// Without answers to pings in any boot, the time is the only sign of a working system.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 )
 
 // outageGap is the longest time between the silences of two nodes with a common cause. The heads need up to a minute to notice each.
@@ -56,7 +56,7 @@ func (s *site) findOutages() {
 // somebody may have restarted the machine a few times, and then unplugged it.
 func (n *node) silentSince() time.Time {
 	power, _ := n.askedPower()
-	hasLoopEnded := n.state.State == api.NodeLooping && !n.status.Up && power == bmcSilent
+	hasLoopEnded := n.state.State == nodestate.Looping && !n.status.Up && power == bmcSilent
 	switch {
 	case n.hasFallenSilent():
 		return n.state.Since

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -83,9 +85,9 @@ func TestOutages(t *testing.T) {
 				}
 			}
 			for n := range f.Inventory.Nodes() {
-				state := api.NodeState{Name: n.Name, State: api.NodeUp}
+				state := nodestate.NodeState{Name: n.Name, State: nodestate.Up}
 				if at, isDown := since[n.Name]; isDown {
-					state.State, state.Since = api.NodeDown, at
+					state.State, state.Since = nodestate.Down, at
 				}
 				f.States = append(f.States, state)
 			}
@@ -127,22 +129,22 @@ func TestResetDuringABoot(t *testing.T) {
 		e.Last = e.Time
 		c.facts.Events = append(c.facts.Events, e)
 	}
-	ruleFor(t, "loader-not-started", c.explain(api.NodeState{State: api.NodeBooting}, "node001"))
+	ruleFor(t, "loader-not-started", c.explain(nodestate.NodeState{State: nodestate.Booting}, "node001"))
 	c.report(t, time.Minute, inventory.Status{SwitchedOn: now.Add(-time.Minute)})
-	ruleFor(t, ruleBooting, c.explain(api.NodeState{State: api.NodeBooting}, "node001"))
+	ruleFor(t, ruleBooting, c.explain(nodestate.NodeState{State: nodestate.Booting}, "node001"))
 }
 
 func TestOutageAfterRestartsByHand(t *testing.T) {
 	c := newCluster(t)
-	c.report(t, 9*time.Minute, inventory.Status{Stage: inventory.StageSuccess})
+	c.report(t, 9*time.Minute, inventory.Status{Stage: plan.StageSuccess})
 	for ago, isUp := range []bool{true, false} {
 		c.report(t, time.Duration(8-ago)*time.Minute, inventory.Status{Up: isUp, UpSince: now.Add(-time.Duration(8-ago) * time.Minute)})
 	}
 	all := Explain(Facts{
 		Now: now, Inventory: c.View(), Power: map[string]api.PowerResult{"node001": noAnswer, "node002": noAnswer},
-		States: []api.NodeState{
-			{Name: "node001", State: api.NodeLooping, Since: now.Add(-30 * time.Minute)},
-			{Name: "node002", State: api.NodeDown, Since: now.Add(-7 * time.Minute)},
+		States: []nodestate.NodeState{
+			{Name: "node001", State: nodestate.Looping, Since: now.Add(-30 * time.Minute)},
+			{Name: "node002", State: nodestate.Down, Since: now.Add(-7 * time.Minute)},
 		},
 	})
 	if len(all) != 1 || all[0].Rule != "no-power" || len(all[0].Nodes) != 2 {

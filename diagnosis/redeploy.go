@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
@@ -44,7 +44,7 @@ func (n *node) wasAccepted(boot int) bool {
 
 // hasStarted reports whether the system of the node runs. A redeployment can end before the first ping.
 func (n *node) hasStarted() bool {
-	return n.state.State == api.NodeUp || n.state.State == api.NodeBooted && n.isRejected()
+	return n.state.State == nodestate.Up || n.state.State == nodestate.Booted && n.isRejected()
 }
 
 func failedRedeployment(n *node) *match {
@@ -58,7 +58,7 @@ func failedRedeployment(n *node) *match {
 		m.output = []string{f.Reason}
 	}
 	// In all other cases, a more exact finding has the changes.
-	looksWell := n.state.State == api.NodeBooted || n.state.State == api.NodeUp && !n.site.RefusesSSH[n.Name]
+	looksWell := n.state.State == nodestate.Booted || n.state.State == nodestate.Up && !n.site.RefusesSSH[n.Name]
 	if looksWell && !f.NoBoot && (f.Check != "" || lacksSetup(n) == nil) {
 		m.fields = softwareFields + " " + networkFields
 	}
@@ -126,7 +126,7 @@ func (n *node) wasRejected(boot int) bool {
 // hasProvenVersion reports whether a boot has installed a version that has passed the test that the node fails now.
 func (n *node) hasProvenVersion(b inventory.Boot) bool {
 	check := n.lastFailure().Check
-	return boothistory.Reached(b, inventory.StageSuccess) && slices.ContainsFunc(n.site.Inventory.Proof(b.Version).Trials, func(t inventory.Trial) bool {
+	return boothistory.Reached(b, plan.StageSuccess) && slices.ContainsFunc(n.site.Inventory.Proof(b.Version).Trials, func(t inventory.Trial) bool {
 		return t.Returned && (t.SSH || !n.site.RefusesSSH[n.Name]) && (check == "" || slices.Contains(t.Checks, check))
 	})
 }

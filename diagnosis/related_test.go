@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -21,7 +22,7 @@ func TestRelated(t *testing.T) {
 			port := fmt.Sprint(i % (size - 1)) // the first and the last node share a port
 			tx.Put(&inventory.Node{ID: inventory.ID(i), Name: name(i), Group: 9000, Switch: 9001, NodeSettings: inventory.NodeSettings{Port: &port}})
 		}
-		for i, s := range []inventory.Status{{Up: true, UpSince: now}, {UpSince: now}, {Stage: inventory.StageSuccess}, {Stage: inventory.StageRequest, Failed: true}} {
+		for i, s := range []inventory.Status{{Up: true, UpSince: now}, {UpSince: now}, {Stage: plan.StageSuccess}, {Stage: inventory.StageRequest, Failed: true}} {
 			s.Node = inventory.ID(size - 1 - i)
 			tx.Put(&s)
 		}
@@ -33,7 +34,7 @@ func TestRelated(t *testing.T) {
 			}
 		}
 		for _, name := range related {
-			f.States = append(f.States, api.NodeState{Name: name, State: api.NodeNew})
+			f.States = append(f.States, nodestate.NodeState{Name: name, State: nodestate.New})
 		}
 		evidence := Explain(f)[0].Evidence
 		if slices.Contains(evidence, "1000 of 3000 nodes were compared: luna why lists all nodes with this problem") != (size > maxCompared) {

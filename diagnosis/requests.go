@@ -140,7 +140,7 @@ const portSettings = "The boot network must be the native VLAN of the port, beca
 
 // isOff also applies to a machine that was switched off during a boot.
 func isOff(n *node) *match {
-	if n.state.State == api.NodeOff && n.power() != "on" {
+	if n.state.State == nodestate.Off && n.power() != "on" {
 		return because("an administrator switched the machine off " + n.site.ago(n.state.Since))
 	}
 	if !n.probablyHas("off") {
@@ -346,7 +346,7 @@ func waitsForInstaller(n *node) *match {
 	if loop := n.loop(); len(loop) >= 2 && !strings.HasPrefix(nodestate.LastStage(loop[len(loop)-2]), "boot.") {
 		return nil
 	}
-	if n.status.Stage != boot.StageBootRequest || n.status.MayRun() || n.state.Queued > 0 || n.state.State == api.NodeBooting && n.site.Now.Sub(n.status.Time) < kernelTimeout {
+	if n.status.Stage != boot.StageBootRequest || n.status.MayRun() || n.state.Queued > 0 || n.state.State == nodestate.Booting && n.site.Now.Sub(n.status.Time) < kernelTimeout {
 		return nil
 	}
 	m := because(fmt.Sprintf("the machine received its boot script from head %s %s", n.status.Head, n.site.ago(n.status.Time)))

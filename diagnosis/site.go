@@ -51,7 +51,7 @@ type place struct {
 type node struct {
 	*inventory.Node
 	site       *site
-	state      api.NodeState
+	state      nodestate.NodeState
 	staysLocal bool             // the heads send the node to its disk at its next boot
 	status     inventory.Status // zero if the node has never reported
 	boots      []inventory.Boot // the newest last
@@ -103,10 +103,10 @@ func newSite(f Facts) *site {
 			last := status.Reported().Stage
 			s.works[of.Group] = s.works[of.Group] || last != "" && !strings.HasPrefix(last, "boot.")
 		}
-		if n.network != nil && n.state.State == api.NodeUp {
+		if n.network != nil && n.state.State == nodestate.Up {
 			s.answers[n.network.ID] = true
 		}
-		if n.network != nil && n.state.State == api.NodeDown {
+		if n.network != nil && n.state.State == nodestate.Down {
 			s.silent[n.network.ID]++
 		}
 		s.nodes, s.byName[of.Name] = append(s.nodes, n), n
@@ -196,14 +196,14 @@ func (n *node) isSeen() bool {
 
 // hasMissedStart reports whether the node is down because no boot has followed the command to start.
 func (n *node) hasMissedStart() bool {
-	return n.state.State == api.NodeDown && n.state.Stage == nodestate.StagePowerOn
+	return n.state.State == nodestate.Down && n.state.Stage == nodestate.StagePowerOn
 }
 
 // hasFallenSilent reports whether the node is down because its running system no longer answers.
-func (n *node) hasFallenSilent() bool { return n.state.State == api.NodeDown && !n.hasMissedStart() }
+func (n *node) hasFallenSilent() bool { return n.state.State == nodestate.Down && !n.hasMissedStart() }
 
 // owesBoot reports whether the heads wait for the begin of a boot: the first boot, or the boot after a command to start.
-func (n *node) owesBoot() bool { return n.state.State == api.NodeNew || n.hasMissedStart() }
+func (n *node) owesBoot() bool { return n.state.State == nodestate.New || n.hasMissedStart() }
 
 // hasBMC reports whether Luna can switch the machine on and off.
 func (n *node) hasBMC() bool {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
@@ -94,7 +93,7 @@ func saysNotBootable(n *node) *match {
 }
 
 func returnsToNetwork(n *node) *match {
-	if !n.isLocal || n.state.State != api.NodeStalled || len(n.boots) == 0 {
+	if !n.isLocal || n.state.State != nodestate.Stalled || len(n.boots) == 0 {
 		return nil
 	}
 	b := n.boots[len(n.boots)-1]
@@ -115,7 +114,7 @@ func isSilentOnDisk(n *node) *match {
 
 // isSilent reports whether the operating system has had the time to start, and has not answered a ping.
 func (n *node) isSilent() bool {
-	return (n.state.State == api.NodeStalled || n.state.State == api.NodeBooted) && n.site.Now.Sub(n.status.Time) >= nodestate.StartTime()
+	return (n.state.State == nodestate.Stalled || n.state.State == nodestate.Booted) && n.site.Now.Sub(n.status.Time) >= nodestate.StartTime()
 }
 
 // diskEvidence describes what the heads know about the disk of a node with a local boot.
@@ -195,7 +194,7 @@ func namedInterfaces(n *node) (names []string) {
 }
 
 func refusesSSH(n *node) *match {
-	if !n.site.RefusesSSH[n.Name] || n.state.State != api.NodeUp {
+	if !n.site.RefusesSSH[n.Name] || n.state.State != nodestate.Up {
 		return nil
 	}
 	system := "the system on the disk"

@@ -3,9 +3,9 @@ package diagnosis
 import (
 	"slices"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/reach"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
@@ -140,7 +140,7 @@ func rollback(n *node, o onset) remedies {
 	inv := n.site.Inventory
 	if n.state.Outdated { // after a rollback or a further pack
 		effect := "install version " + n.state.Wanted + ", which has replaced the version with the problem"
-		if n.state.State == api.NodeUp {
+		if n.state.State == nodestate.Up {
 			return n.installing(try("luna node redeploy {nodes}", effect, restarts))
 		}
 		return remedies{try("lpower {nodes} reset", effect, restarts, needsBMC)}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -45,7 +46,7 @@ func TestVersionsAndOptions(t *testing.T) {
 				c.report(t, ago, inventory.Status{Stage: boot.StageBootRequest})
 				c.report(t, ago-time.Minute, inventory.Status{Stage: boot.StageSuccess, Version: version})
 			}
-			state := api.NodeState{State: api.NodeLooping, Boots: 4, Since: now.Add(-20 * time.Minute), Version: version, Outdated: tc.wanted != "", Wanted: tc.wanted}
+			state := nodestate.NodeState{State: nodestate.Looping, Boots: 4, Since: now.Add(-20 * time.Minute), Version: version, Outdated: tc.wanted != "", Wanted: tc.wanted}
 			f := ruleFor(t, "restarts-after-installation", c.explain(state))
 			reverts := slices.DeleteFunc(f.Remedies, func(r api.Remedy) bool {
 				return !strings.Contains(r.Command, "undo") && !strings.Contains(r.Command, "rollback") && !strings.Contains(r.Command, "reset")

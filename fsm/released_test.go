@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -243,7 +244,7 @@ func specialCases(t *testing.T) *site {
 		s.do(inventory.RotateKeys{Step: step, At: epoch})
 	}
 	s.do(inventory.RevokeCredential{Name: "a"})
-	stages := []string{inventory.StageAddress, inventory.StageRequest, inventory.StageRequest, "install.download", inventory.StageSuccess, "", inventory.StageRequest}
+	stages := []string{inventory.StageAddress, inventory.StageRequest, inventory.StageRequest, "install.download", plan.StageSuccess, "", inventory.StageRequest}
 	for i := range 60 {
 		status := inventory.Status{Stage: stages[i%len(stages)], Time: epoch.Add(time.Duration(i*i) * time.Second), Head: "h1"}
 		if status.Stage == "" {
@@ -273,7 +274,7 @@ func withContents(t *testing.T, s *site) *site {
 		"files": {"/etc/key": {"content": "base64:AP8=", "secret": true, "owner": "munge"}, "%compute:/a": {"content": "{{.Node}}", "template": true},
 			"node002:/a": {"link": "b", "reload": "true"}}}`)})
 	s.must(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{
-		{Name: "node001", Status: inventory.Status{Stage: inventory.StageSuccess, Version: "000000000000000b", Time: epoch.Add(24 * time.Hour), Head: "h1"}},
+		{Name: "node001", Status: inventory.Status{Stage: plan.StageSuccess, Version: "000000000000000b", Time: epoch.Add(24 * time.Hour), Head: "h1"}},
 	}})
 	for i := 9; i <= 15; i++ {
 		id := fmt.Sprintf("%016x", i)

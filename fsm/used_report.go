@@ -145,7 +145,7 @@ func learnFromPlan(tx *inventory.Tx, r inventory.SentRecord) {
 			u.Stored = u.Stored || u.IsBMC() || mayBootFromDisk(tx, n)
 		})
 	}
-	if s := tx.StoredStatus(n.ID); s.FinishedBoots == r.Boot+1 && s.Stage == inventory.StageSuccess { // the success has arrived first
+	if s := tx.StoredStatus(n.ID); s.FinishedBoots == r.Boot+1 && s.Stage == plan.StageSuccess { // the success has arrived first
 		learnFromSuccess(tx, n, r.Boot)
 	}
 }

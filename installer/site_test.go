@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/image"
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/installer/internal/root"
+	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/swarm"
 )
@@ -108,7 +108,7 @@ func (s *site) pack(t *testing.T, file string, noiseSize int) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	sum, err := image.Pack(t.Context(), tree, f, nil)
+	sum, err := artifact.Pack(t.Context(), tree, f, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // Validate returns an error if the document is malformed, independent of the state.
@@ -217,7 +219,7 @@ func (g GroupSpec) check(name string) error {
 		if err := p.check(tGroup, name); err != nil {
 			return invalid(tGroup, name, "interface '%s' of group '%s': %v", i, name, err)
 		}
-		if isTagged := p.Value.VLAN != 0 || p.Value.Type == TypeVLAN; isTagged && i == BootIF {
+		if isTagged := p.Value.VLAN != 0 || p.Value.Type == plan.TypeVLAN; isTagged && i == BootIF {
 			return invalid(tGroup, name, "Luna cannot boot nodes in a tagged VLAN: make the boot network the native (untagged) VLAN of their switch ports. For a further VLAN, add an interface with another name")
 		}
 		if p.Has("name") {

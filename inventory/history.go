@@ -22,8 +22,6 @@ const (
 	StageRequest = "boot.request"
 	// MessageLocalBoot is the message of StageRequest for a node that starts from its own disk.
 	MessageLocalBoot = released.LocalBoot
-	// StageSuccess is the end of an installation.
-	StageSuccess = plan.StageSuccess
 
 	// AddressTimeout is the time without DHCP requests after which a machine that did not get a boot script begins a new boot.
 	AddressTimeout = 10 * time.Minute
@@ -96,7 +94,7 @@ func (b Boot) At(stage string) (at time.Time, ok bool) {
 // MayRun reports whether the node may run its operating system. The installer and iPXE answer pings, too.
 func (s Status) MayRun() bool {
 	boots := strings.HasPrefix(s.Stage, "boot.") || strings.HasPrefix(s.Stage, "install.")
-	return !boots || s.Stage == StageSuccess && !s.Failed || s.Stage == StageRequest && s.Message == MessageLocalBoot
+	return !boots || s.Stage == plan.StageSuccess && !s.Failed || s.Stage == StageRequest && s.Message == MessageLocalBoot
 }
 
 // AddBoot returns the history after a status. Earlier is the previous status of the node.

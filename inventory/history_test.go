@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // TestHistory verifies the boots in the history of a node after a list of reports. A report is SECONDS:STAGE. The stages up
@@ -114,7 +116,7 @@ func TestBefore(t *testing.T) {
 // TestFailedNodeIsNotUp verifies that a node with a failed installation does not count as up because of pings before or during the
 // boot.
 func TestFailedNodeIsNotUp(t *testing.T) {
-	up := Status{Stage: StageSuccess, Up: true, UpSince: time.Unix(1e9, 0)}
+	up := Status{Stage: plan.StageSuccess, Up: true, UpSince: time.Unix(1e9, 0)}
 	failed := Status{Stage: "install.partscript", Failed: true, Time: time.Unix(1e9+60, 0)}.Replacing(up)
 	if failed.Up {
 		t.Error("a node that was up before the boot is up after the failure")

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // stored returns the inventory with further objects.
@@ -111,7 +113,7 @@ func TestTraits(t *testing.T) {
 	inv = stored(inv, &Node{ID: 1, Name: "a", Group: 8})
 	check(TraitTroubled, 7, 0)
 	check(TraitTroubled, 0, 1)
-	inv = stored(inv, &Status{Node: 1, Stage: StageSuccess})
+	inv = stored(inv, &Status{Node: 1, Stage: plan.StageSuccess})
 	check(TraitTroubled, 0, 0)
 	check(TraitInstalls, 8, 1)
 }

@@ -24,41 +24,29 @@ type InterfaceSettings struct {
 	Params  string   `json:"params,omitempty" text:"long" doc:"extra settings for the interface's configuration file"`
 }
 
-// The types of interfaces.
-const (
-	TypeEthernet   = plan.TypeEthernet
-	TypeInfiniBand = plan.TypeInfiniBand
-	TypeBond       = plan.TypeBond
-	TypeBridge     = plan.TypeBridge
-	TypeVLAN       = plan.TypeVLAN
-)
-
 var (
-	interfaceTypes = []string{TypeEthernet, TypeInfiniBand, TypeBond, TypeBridge, TypeVLAN}
+	interfaceTypes = []string{plan.TypeEthernet, plan.TypeInfiniBand, plan.TypeBond, plan.TypeBridge, plan.TypeVLAN}
 	bondRE         = lazyregexp.New(`^bond[0-9]+$`)
 	bridgeRE       = lazyregexp.New(`^br[0-9]+$`)
 )
 
 // LinkOptions lists the supported options of bonds and bridges. The names are those of the kernel.
 var LinkOptions = map[string][]string{
-	TypeBond: {
+	plan.TypeBond: {
 		"mode", "miimon", "updelay", "downdelay", "lacp_rate", "xmit_hash_policy", "min_links", "ad_select", "arp_interval", "arp_ip_target",
 		"fail_over_mac", "primary", "primary_reselect",
 	},
-	TypeBridge: {"stp"},
+	plan.TypeBridge: {"stp"},
 }
-
-// LinkValues lists the values of options with names. The kernel also accepts the number of a value in the list.
-var LinkValues = plan.LinkValues
 
 // Resolve returns the settings with the type, the parent and the ID that the name of the interface implies. Explicit
 // settings have priority. For a partition of InfiniBand, VLAN is the p-key.
 func (s InterfaceSettings) Resolve(name string) InterfaceSettings {
 	base := 10
 	if strings.HasPrefix(name, "ib") && s.Type == "" {
-		s.Type = TypeInfiniBand
+		s.Type = plan.TypeInfiniBand
 	}
-	if s.Type == TypeInfiniBand {
+	if s.Type == plan.TypeInfiniBand {
 		base = 16
 	}
 	parent, suffix := "", ""
@@ -69,15 +57,15 @@ func (s InterfaceSettings) Resolve(name string) InterfaceSettings {
 	switch {
 	case s.Type != "":
 	case err == nil || s.isStacked(name):
-		s.Type = TypeVLAN
+		s.Type = plan.TypeVLAN
 	case bondRE.MatchString(name):
-		s.Type = TypeBond
+		s.Type = plan.TypeBond
 	case bridgeRE.MatchString(name):
-		s.Type = TypeBridge
+		s.Type = plan.TypeBridge
 	default:
-		s.Type = TypeEthernet
+		s.Type = plan.TypeEthernet
 	}
-	if err == nil && (s.Type == TypeVLAN || s.Type == TypeInfiniBand) {
+	if err == nil && (s.Type == plan.TypeVLAN || s.Type == plan.TypeInfiniBand) {
 		s.Parent, s.VLAN = cmp.Or(s.Parent, parent), cmp.Or(s.VLAN, int(id))
 	}
 	return s
@@ -95,7 +83,7 @@ func (s InterfaceSettings) check(name string) error {
 	switch {
 	case !slices.Contains(interfaceTypes, s.Type):
 		return fmt.Errorf("'%s' is not a type: choose from %s", s.Type, strings.Join(interfaceTypes, ", "))
-	case name == BMC && (grouped || stacked || s.Type == TypeVLAN):
+	case name == BMC && (grouped || stacked || s.Type == plan.TypeVLAN):
 		return fmt.Errorf("%s is a network card and cannot be a bond, a bridge or a VLAN of another interface: for a tagged BMC, set only BMC.vlan", name)
 	case name == BootIF && (grouped || stacked):
 		return fmt.Errorf("%s is a network card and cannot be a bond, a bridge or a VLAN: add an interface with another name", name)
@@ -103,11 +91,11 @@ func (s InterfaceSettings) check(name string) error {
 		return fmt.Errorf("only a bond or a bridge has members: set its type")
 	case !grouped && s.Options != "":
 		return fmt.Errorf("only a bond or a bridge has options: set its type, or use params")
-	case s.Type == TypeVLAN && (s.Parent == "" || s.VLAN < 1 || s.VLAN > 4094):
+	case s.Type == plan.TypeVLAN && (s.Parent == "" || s.VLAN < 1 || s.VLAN > 4094):
 		return fmt.Errorf("a VLAN needs a parent and an ID from 1 to 4094: use a name such as eno1.100, or set parent and vlan")
-	case s.Type == TypeInfiniBand && stacked && (s.VLAN <= 0x8000 || s.VLAN > 0xffff || name != fmt.Sprintf("%s.%04x", s.Parent, s.VLAN)):
+	case s.Type == plan.TypeInfiniBand && stacked && (s.VLAN <= 0x8000 || s.VLAN > 0xffff || name != fmt.Sprintf("%s.%04x", s.Parent, s.VLAN)):
 		return fmt.Errorf("a partition has the name of its parent and the p-key, from ib0.8001 to ib0.ffff")
-	case s.Type != TypeVLAN && s.Type != TypeInfiniBand && stacked:
+	case s.Type != plan.TypeVLAN && s.Type != plan.TypeInfiniBand && stacked:
 		return fmt.Errorf("only a VLAN has a parent and an ID: set its type to vlan")
 	}
 	for _, option := range strings.Fields(s.Options) {
@@ -115,7 +103,7 @@ func (s InterfaceSettings) check(name string) error {
 		if value == "" || !slices.Contains(LinkOptions[s.Type], key) {
 			return fmt.Errorf("'%s' is not an option of a %s: write KEY=VALUE, with a key from %s", option, s.Type, strings.Join(LinkOptions[s.Type], ", "))
 		}
-		if values := LinkValues[key]; values != nil && !slices.Contains(values, value) {
+		if values := plan.LinkValues[key]; values != nil && !slices.Contains(values, value) {
 			if n, err := strconv.Atoi(value); err != nil || n < 0 || n >= len(values) {
 				return fmt.Errorf("'%s' is not a value of %s: choose from %s", value, key, strings.Join(values, ", "))
 			}
@@ -170,11 +158,11 @@ func (g *Group) CheckInterfaces() error {
 			continue
 		}
 		master := owner[link.Parent]
-		if links[master].Type == TypeBond {
+		if links[master].Type == plan.TypeBond {
 			return g.faulty(i.Name, "its parent '%s' is a member of '%s': use '%s' as parent", link.Parent, master, master)
 		}
 		below := InterfaceSettings{}.Resolve(link.Parent)
-		if _, ok := links[link.Parent]; link.Parent == BMC || !ok && (below.Parent != "" || below.Type == TypeBond || below.Type == TypeBridge) {
+		if _, ok := links[link.Parent]; link.Parent == BMC || !ok && (below.Parent != "" || below.Type == plan.TypeBond || below.Type == plan.TypeBridge) {
 			return g.faulty(i.Name, "its parent '%s' does not exist: add it to the group, as in %[1]s= or %[1]s.members=CARD,CARD", link.Parent)
 		}
 	}

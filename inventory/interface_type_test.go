@@ -6,20 +6,22 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 func TestTypeOfInterface(t *testing.T) {
 	for name, want := range map[string]InterfaceSettings{
-		"BOOTIF":      {Type: TypeEthernet},
-		"eno1":        {Type: TypeEthernet},
-		"eth0.backup": {Type: TypeEthernet},
-		"bond0":       {Type: TypeBond},
-		"br12":        {Type: TypeBridge},
-		"eno1.100":    {Type: TypeVLAN, Parent: "eno1", VLAN: 100},
-		"bond0.7":     {Type: TypeVLAN, Parent: "bond0", VLAN: 7},
-		"ib0":         {Type: TypeInfiniBand},
-		"ibp65s0":     {Type: TypeInfiniBand},
-		"ib0.80a1":    {Type: TypeInfiniBand, Parent: "ib0", VLAN: 0x80a1},
+		"BOOTIF":      {Type: plan.TypeEthernet},
+		"eno1":        {Type: plan.TypeEthernet},
+		"eth0.backup": {Type: plan.TypeEthernet},
+		"bond0":       {Type: plan.TypeBond},
+		"br12":        {Type: plan.TypeBridge},
+		"eno1.100":    {Type: plan.TypeVLAN, Parent: "eno1", VLAN: 100},
+		"bond0.7":     {Type: plan.TypeVLAN, Parent: "bond0", VLAN: 7},
+		"ib0":         {Type: plan.TypeInfiniBand},
+		"ibp65s0":     {Type: plan.TypeInfiniBand},
+		"ib0.80a1":    {Type: plan.TypeInfiniBand, Parent: "ib0", VLAN: 0x80a1},
 	} {
 		if diff := cmp.Diff(want, InterfaceSettings{}.Resolve(name)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
@@ -29,10 +31,10 @@ func TestTypeOfInterface(t *testing.T) {
 		name      string
 		set, want InterfaceSettings
 	}{
-		{"storage", InterfaceSettings{Parent: "eno1", VLAN: 7}, InterfaceSettings{Type: TypeVLAN, Parent: "eno1", VLAN: 7}},
-		{"eno1.7", InterfaceSettings{Parent: "bond0"}, InterfaceSettings{Type: TypeVLAN, Parent: "bond0", VLAN: 7}},
-		{"bond0", InterfaceSettings{Type: TypeEthernet}, InterfaceSettings{Type: TypeEthernet}},
-		{"lan", InterfaceSettings{Type: TypeBridge, MTU: 9000}, InterfaceSettings{Type: TypeBridge, MTU: 9000}},
+		{"storage", InterfaceSettings{Parent: "eno1", VLAN: 7}, InterfaceSettings{Type: plan.TypeVLAN, Parent: "eno1", VLAN: 7}},
+		{"eno1.7", InterfaceSettings{Parent: "bond0"}, InterfaceSettings{Type: plan.TypeVLAN, Parent: "bond0", VLAN: 7}},
+		{"bond0", InterfaceSettings{Type: plan.TypeEthernet}, InterfaceSettings{Type: plan.TypeEthernet}},
+		{"lan", InterfaceSettings{Type: plan.TypeBridge, MTU: 9000}, InterfaceSettings{Type: plan.TypeBridge, MTU: 9000}},
 	} {
 		if diff := cmp.Diff(tt.want, tt.set.Resolve(tt.name)); diff != "" {
 			t.Errorf("%s with %+v (-want +got):\n%s", tt.name, tt.set, diff)
@@ -70,12 +72,12 @@ func TestCheckInterfaces(t *testing.T) {
 		{"VLAN without parent", []Interface{with("storage", InterfaceSettings{VLAN: 7})}, "a VLAN needs a parent"},
 		{"partition with a short key", []Interface{card("ib0.100")}, "from ib0.8001 to ib0.ffff"},
 		{"unknown type", []Interface{with("x", InterfaceSettings{Type: "team"})}, "'team' is not a type: choose from ethernet, infiniband, bond, bridge, vlan"},
-		{"BOOTIF as bond", []Interface{with(BootIF, InterfaceSettings{Type: TypeBond})}, "BOOTIF is a network card"},
+		{"BOOTIF as bond", []Interface{with(BootIF, InterfaceSettings{Type: plan.TypeBond})}, "BOOTIF is a network card"},
 		{"members of a card", []Interface{boot, with("eno2", InterfaceSettings{Members: []string{BootIF}})}, "only a bond or a bridge has members"},
 		{"options of a card", []Interface{with("eno2", InterfaceSettings{Options: "mode=1"})}, "only a bond or a bridge has options"},
 		{"option without value", []Interface{with("bond0", InterfaceSettings{Options: "802.3ad"})}, "'802.3ad' is not an option of a bond: write KEY=VALUE, with a key from mode, miimon"},
 		{"primary without membership", []Interface{boot, with("bond0", InterfaceSettings{Members: []string{BootIF}, Options: "primary=eno1"})}, "primary=eno1 does not name a member: choose from BOOTIF"},
-		{"parent of a bond", []Interface{with("bond0", InterfaceSettings{Type: TypeBond, Parent: "eno1"})}, "set its type to vlan"},
+		{"parent of a bond", []Interface{with("bond0", InterfaceSettings{Type: plan.TypeBond, Parent: "eno1"})}, "set its type to vlan"},
 		{"route without router", []Interface{with("eno2", InterfaceSettings{Routes: []string{"10.50.0.0/16"}})}, "'10.50.0.0/16' is not a route"},
 		{"route with host bits", []Interface{with("eno2", InterfaceSettings{Routes: []string{"10.50.0.1/16=10.30.0.1"}})}, "is not a route"},
 		{"route of two families", []Interface{with("eno2", InterfaceSettings{Routes: []string{"10.50.0.0/16=fe80::1"}})}, "is not a route"},

@@ -8,6 +8,7 @@ import (
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -120,9 +121,9 @@ func (s subject) plainInterfaces(specs map[string]*inventory.Patch[inventory.Int
 			return
 		}
 		if all[i].Resolve(all[i].Name).Parent != "" {
-			all[i].Type = inventory.TypeEthernet
+			all[i].Type = plan.TypeEthernet
 			spec := specs[all[i].Name].Value
-			spec.Type = inventory.TypeEthernet
+			spec.Type = plan.TypeEthernet
 			*specs[all[i].Name] = inventory.Given(spec)
 			s.report(Adjusted, "the type of its interface '%s' is ethernet now: the operating system must create the device", all[i].Name)
 		}

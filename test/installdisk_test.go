@@ -15,6 +15,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/lab"
@@ -187,7 +188,7 @@ func checkLocalBootState(t *testing.T, h *site.Head, node string) {
 		t.Fatalf("the node has %d boots", len(n.Boots))
 	}
 	installation, local := n.Boots[len(n.Boots)-2], n.Boots[len(n.Boots)-1]
-	if _, ok := installation.At(inventory.StageSuccess); !ok || n.OSImageVersion != installation.Version || local.Last() != inventory.StageUp {
+	if _, ok := installation.At(plan.StageSuccess); !ok || n.OSImageVersion != installation.Version || local.Last() != inventory.StageUp {
 		t.Errorf("the node has version %s after the boots %+v", n.OSImageVersion, n.Boots)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/consensus"
@@ -30,7 +31,7 @@ type Head struct {
 	*agent.Agent
 	*api.Client // over its socket, as root
 	Name        string
-	Config      agent.Config
+	Config      config.Config
 
 	cancel context.CancelFunc
 	done   chan error
@@ -60,10 +61,10 @@ func (h *Head) BootToken(node string) string {
 }
 
 // Witness makes a head a witness.
-func Witness(c *agent.Config) { c.Witness = true }
+func Witness(c *config.Config) { c.Witness = true }
 
 // Start starts an unjoined agent. Each function may change the configuration.
-func Start(tb testing.TB, name string, as ...func(*agent.Config)) *Head {
+func Start(tb testing.TB, name string, as ...func(*config.Config)) *Head {
 	tb.Helper()
 	// The path of t.TempDir may be too long for a socket.
 	dir, err := os.MkdirTemp("", "luna")
@@ -71,7 +72,7 @@ func Start(tb testing.TB, name string, as ...func(*agent.Config)) *Head {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { os.RemoveAll(dir) })
-	c := agent.Defaults()
+	c := config.Defaults()
 	c.Name, c.DataDir, c.Socket = name, filepath.Join(dir, "data"), filepath.Join(dir, "sock")
 	c.Bind, c.TFTPPort, c.DHCPPort, c.DNSPort = address(tb), -1, -1, -1
 	c.Version, c.Timing, c.Logger = "test", consensus.TestTiming(), Logger(tb).With("head", name)

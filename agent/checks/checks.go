@@ -11,8 +11,9 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/image"
 	"github.com/clustervision/luna/internal/image/imagecheck"
+	"github.com/clustervision/luna/internal/image/initrd"
+	"github.com/clustervision/luna/internal/image/source"
 	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
@@ -89,7 +90,7 @@ func (k *Checker) osimage(name string, p inventory.Patch[inventory.OSImageSettin
 		p = p.Drop("kernver").Or(inventory.Given(inventory.OSImageSettings{KernVer: kernel.Version}))
 	}
 	if _, exists := k.machine.View().OSImage(name); !exists {
-		p = p.Or(inventory.Given(inventory.OSImageSettings{GrabExcludeList: image.DefaultGrabExclude}))
+		p = p.Or(inventory.Given(inventory.OSImageSettings{GrabExcludeList: source.DefaultGrabExclude}))
 	}
 	if p.Has("path") {
 		return p, k.Tree(name, p.Value.Path)
@@ -143,15 +144,15 @@ func Directory(osimage, tree string) error {
 }
 
 // Kernel returns the kernel of the given version in the tree of an osimage, or the newest kernel for "".
-func Kernel(osimage, tree, version string) (image.Kernel, error) {
-	refuse := func(format string, args ...any) (image.Kernel, error) {
-		return image.Kernel{}, inventory.Errorf(inventory.KindInvalid, "osimage", osimage, format, args...)
+func Kernel(osimage, tree, version string) (initrd.Kernel, error) {
+	refuse := func(format string, args ...any) (initrd.Kernel, error) {
+		return initrd.Kernel{}, inventory.Errorf(inventory.KindInvalid, "osimage", osimage, format, args...)
 	}
 	if !isDir(tree) {
 		return refuse("'%s' is not a valid directory", tree)
 	}
-	kernels, err := image.Kernels(tree)
-	if errors.Is(err, image.ErrNoKernel) {
+	kernels, err := initrd.Kernels(tree)
+	if errors.Is(err, initrd.ErrNoKernel) {
 		if nested := imagecheck.Nested(tree); nested != "" {
 			return refuse("No kernels installed in '%s': the system is below the directory '%s', so add this directory to the path", tree, nested)
 		}
@@ -163,13 +164,13 @@ func Kernel(osimage, tree, version string) (image.Kernel, error) {
 	if version == "" || version == anyKernel {
 		return kernels[0], nil
 	}
-	if i := slices.IndexFunc(kernels, func(k image.Kernel) bool { return k.Version == version }); i >= 0 {
+	if i := slices.IndexFunc(kernels, func(k initrd.Kernel) bool { return k.Version == version }); i >= 0 {
 		return kernels[i], nil
 	}
 	return refuse("Available kernels are '[%s]', not '%s'", strings.Join(versions(kernels), ", "), version)
 }
 
-func versions(kernels []image.Kernel) []string {
+func versions(kernels []initrd.Kernel) []string {
 	list := make([]string, 0, len(kernels))
 	for _, k := range kernels {
 		list = append(list, k.Version)
@@ -186,8 +187,8 @@ func (k *Checker) Kernels(osimage string) ([]string, error) {
 	if err := Directory(osimage, o.Path); err != nil {
 		return nil, err
 	}
-	kernels, err := image.Kernels(o.Path)
-	if err != nil && !errors.Is(err, image.ErrNoKernel) {
+	kernels, err := initrd.Kernels(o.Path)
+	if err != nil && !errors.Is(err, initrd.ErrNoKernel) {
 		return nil, inventory.Errorf(inventory.KindInternal, "osimage", osimage, "%v", err)
 	}
 	return versions(kernels), nil

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -61,7 +61,7 @@ func missingKernel(osimage, tree, version string) []string {
 	if version == "" || version == anyKernel {
 		return nil
 	}
-	kernels, err := image.Kernels(tree)
+	kernels, err := initrd.Kernels(tree)
 	have := versions(kernels)
 	if err != nil || slices.Contains(have, version) { // an error: the tree is on a remote head, or packing reports the error
 		return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -35,7 +36,7 @@ type Sources interface {
 
 // New returns a Doctor.
 func New(m *mesh.Mesh, s Sources) *Doctor {
-	d := &Doctor{mesh: m, sources: s, watched: &watched{problems: map[string][]api.Warning{}}}
+	d := &Doctor{mesh: m, sources: s, watched: &watched{problems: map[string][]finding.Warning{}}}
 	m.ReportStatus(func(h *api.HeadStatus) {
 		h.Findings = append(h.Findings, d.watched.of(testConflict, testRoute, testForwarder, testLimits)...)
 	})

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
@@ -105,7 +104,7 @@ func (d *Doctor) Conflicts(ctx context.Context, nodes []string) (warnings []stri
 }
 
 // ConflictFindings is Conflicts with the codes.
-func (d *Doctor) ConflictFindings(ctx context.Context, nodes []string) (warnings []api.Warning) {
+func (d *Doctor) ConflictFindings(ctx context.Context, nodes []string) (warnings []finding.Warning) {
 	inv := d.mesh.Present()
 	self, ok := d.self(inv)
 	if !ok {

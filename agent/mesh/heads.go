@@ -15,6 +15,7 @@ import (
 
 	"github.com/clustervision/luna/agent/disk"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
@@ -30,7 +31,7 @@ func (m *Mesh) Status() api.HeadStatus {
 	s := api.HeadStatus{
 		Name: m.Name, Member: true, Time: m.Config.Now().UTC(), Version: m.Config.Version, Format: inventory.FormatVersion,
 		AppliedIndex: m.Peer.AppliedIndex(), CommitIndex: m.Peer.CommitIndex(), SyncedIndex: m.Peer.SyncApplied(),
-		Leader: m.Leader(), Voters: m.Voters(), KeyStep: m.Keys.Trust().Step, Findings: m.Warnings.findings(), Progress: map[string]api.Progress{},
+		Leader: m.Leader(), Voters: m.Voters(), KeyStep: m.Keys.Trust().Step, Findings: m.Warnings.findings(), Progress: map[string]nodestate.Progress{},
 		Disks: disk.Usage(m.Config.DataDir, filepath.Join(m.Config.DataDir, "artifacts")),
 	}
 	s.Checksum, s.Diverged = m.divergence.checksumAt(s.AppliedIndex), m.Diverged() != nil

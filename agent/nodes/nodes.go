@@ -25,6 +25,7 @@ import (
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/boot/tftp"
 	"github.com/clustervision/luna/dns"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/netguard"
 )
@@ -74,7 +75,7 @@ func New(m *mesh.Mesh, i *images.Images, logins *power.Logins, ports SwitchPorts
 	m.ReportStatus(func(h *api.HeadStatus) {
 		h.Transfers, h.Progress = int(s.transfers.Load()), s.reports.progress()
 		for node, waiting := range s.queue.Waiting() {
-			h.Progress[node] = api.Progress{Queued: waiting.Seconds()}
+			h.Progress[node] = nodestate.Progress{Queued: waiting.Seconds()}
 		}
 		foreign := s.foreign.warnings(m.View())
 		s.metrics.ForeignServers.Store(int64(len(foreign)))

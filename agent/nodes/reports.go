@@ -10,7 +10,6 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/metrics"
 	"github.com/clustervision/luna/agent/power"
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
@@ -181,17 +180,17 @@ func (r *reports) setPercent(node string, p float64, at time.Time) {
 }
 
 // progress returns the running downloads.
-func (r *reports) progress() map[string]api.Progress {
+func (r *reports) progress() map[string]nodestate.Progress {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out := map[string]api.Progress{}
+	out := map[string]nodestate.Progress{}
 	for node, p := range r.percent {
 		age := time.Since(p.at)
 		if age > progressTimeout {
 			delete(r.percent, node)
 			continue
 		}
-		out[node] = api.Progress{Percent: p.value, Age: age.Seconds()}
+		out[node] = nodestate.Progress{Percent: p.value, Age: age.Seconds()}
 	}
 	return out
 }

@@ -45,7 +45,7 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 		ssh := nodesync.Locate(inv, n)
 		_, noBMC := power.BMC(inv, n)
 		d := api.Deployment{
-			State: api.NodeState{Name: n.Name}, LocalBoot: inv.BootsLocally(n), Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
+			State: nodestate.NodeState{Name: n.Name}, LocalBoot: inv.BootsLocally(n), Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
 			MACs: ssh.MACs, Hostname: ssh.Hostname, Address: ssh.Address, HostKeys: ssh.HostKeys, ImageKeys: ssh.ImageKeys, Interfaces: ssh.Interfaces,
 		}
 		if _, wanted := nodesync.WantedAddress(inv, n); wanted != ssh.Address && !d.LocalBoot {
@@ -142,7 +142,7 @@ func (s *Steps) RecordRestart(ctx context.Context, n *inventory.Node, r api.Rest
 }
 
 // RecordSyncs implements [api.SyncBackend].
-func (s *Steps) RecordSyncs(ctx context.Context, receipts []api.SyncReceipt) error {
+func (s *Steps) RecordSyncs(ctx context.Context, receipts []nodesync.Receipt) error {
 	inv := s.mesh.View()
 	var c inventory.RecordStatus
 	for _, r := range receipts {
@@ -154,7 +154,7 @@ func (s *Steps) RecordSyncs(ctx context.Context, receipts []api.SyncReceipt) err
 }
 
 // RecordSurveys stores the missing cards as problems of the present boots, if they have changed.
-func (s *Steps) RecordSurveys(ctx context.Context, surveys []api.Survey) error {
+func (s *Steps) RecordSurveys(ctx context.Context, surveys []nodesync.Survey) error {
 	inv := s.mesh.View()
 	var c inventory.RecordStatus
 	for _, survey := range surveys {

@@ -51,7 +51,7 @@ func (s *Steps) AddStandings(inv *inventory.Inventory, all []api.Deployment, ask
 }
 
 // Turns implements [api.TurnBackend].
-func (s *Steps) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error) {
+func (s *Steps) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error) {
 	return s.turns.Turns(ctx, r)
 }
 

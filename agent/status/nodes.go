@@ -18,7 +18,7 @@ import (
 const speedSample = 1000
 
 // States returns the present states of the nodes. Without names, States returns the states of all nodes.
-func (r *Reporter) States(ctx context.Context, names []string) []api.NodeState {
+func (r *Reporter) States(ctx context.Context, names []string) []nodestate.NodeState {
 	inv := r.mesh.View()
 	now := r.mesh.Clocks.Now()
 	progress := r.Progress(ctx, nil)
@@ -26,22 +26,22 @@ func (r *Reporter) States(ctx context.Context, names []string) []api.NodeState {
 }
 
 // BriefStates implements [api.BriefStatesBackend].
-func (r *Reporter) BriefStates(ctx context.Context, names []string) []api.NodeState {
-	askHeads := func() map[string]api.Progress { return r.Progress(ctx, nil) }
+func (r *Reporter) BriefStates(ctx context.Context, names []string) []nodestate.NodeState {
+	askHeads := func() map[string]nodestate.Progress { return r.Progress(ctx, nil) }
 	return briefStates(r.mesh.View(), r.mesh.Clocks.Now(), names, askHeads)
 }
 
 // briefStates asks the heads only if a state depends on the progress of a download, because a silent head delays the answer.
-func briefStates(inv *inventory.Inventory, now time.Time, names []string, askHeads func() map[string]api.Progress) []api.NodeState {
+func briefStates(inv *inventory.Inventory, now time.Time, names []string, askHeads func() map[string]nodestate.Progress) []nodestate.NodeState {
 	states := statesOf(inv, now, names, nil)
-	mayDownload := func(s api.NodeState) bool { return s.State == api.NodeBooting || s.State == api.NodeStalled }
+	mayDownload := func(s nodestate.NodeState) bool { return s.State == nodestate.Booting || s.State == nodestate.Stalled }
 	if !slices.ContainsFunc(states, mayDownload) {
 		return states
 	}
 	return statesOf(inv, now, names, askHeads())
 }
 
-func statesOf(inv *inventory.Inventory, now time.Time, names []string, progress map[string]api.Progress) []api.NodeState {
+func statesOf(inv *inventory.Inventory, now time.Time, names []string, progress map[string]nodestate.Progress) []nodestate.NodeState {
 	if names == nil {
 		return reviewNodes(inv, now, progress).states
 	}
@@ -78,7 +78,7 @@ func (r *Reporter) LastNodes() (api.NodeCounts, []api.NodeProblem) {
 
 // nodeReview has the states and the problems of all nodes.
 type nodeReview struct {
-	states   []api.NodeState
+	states   []nodestate.NodeState
 	counts   api.NodeCounts
 	service  []string
 	problems map[problemKey]*api.NodeProblem
@@ -89,13 +89,13 @@ type nodeReview struct {
 // problemKey is the same for nodes with the same problem.
 type problemKey struct{ kind, code, stage, pattern string }
 
-func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]api.Progress) *nodeReview {
+func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]nodestate.Progress) *nodeReview {
 	return reviewSome(inv, now, progress, inv.Nodes(), inv.Nodes())
 }
 
 // reviewSome reviews the nodes. The median speed of downloads comes from the compared nodes.
-func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]api.Progress, nodes, compared iter.Seq[*inventory.Node]) *nodeReview {
-	r := &nodeReview{states: []api.NodeState{}, service: []string{}, problems: map[problemKey]*api.NodeProblem{}, maintenance: maintenance.Reasons{}}
+func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]nodestate.Progress, nodes, compared iter.Seq[*inventory.Node]) *nodeReview {
+	r := &nodeReview{states: []nodestate.NodeState{}, service: []string{}, problems: map[problemKey]*api.NodeProblem{}, maintenance: maintenance.Reasons{}}
 	downloads := make(map[string]nodestate.Progress, len(progress))
 	for node, p := range progress {
 		downloads[node] = nodestate.Progress(p)
@@ -109,7 +109,7 @@ func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]api
 }
 
 // review adds a node to the states, the counters and the problems.
-func (r *nodeReview) review(n *inventory.Node, s *inventory.Status, state api.NodeState) {
+func (r *nodeReview) review(n *inventory.Node, s *inventory.Status, state nodestate.NodeState) {
 	r.states = append(r.states, state)
 	r.counts.Total++
 	*r.counts.Counter(api.CountsAs(state))++
@@ -120,20 +120,20 @@ func (r *nodeReview) review(n *inventory.Node, s *inventory.Status, state api.No
 		r.service = append(r.service, n.Name)
 	}
 	switch state.State {
-	case api.NodeFailed: // the problems of this boot are part of the failure
+	case nodestate.Failed: // the problems of this boot are part of the failure
 		r.add(n, state.State, "", state.Stage, state.Reason)
 		return
-	case api.NodeOff:
+	case nodestate.Off:
 		return
-	case api.NodeStalled:
+	case nodestate.Stalled:
 		r.add(n, state.State, "", state.Stage, state.Reason)
-	case api.NodeLooping, api.NodeDown:
+	case nodestate.Looping, nodestate.Down:
 		stage := ""
 		if state.Stage == nodestate.StagePowerOn {
 			stage = state.Stage
 		}
 		r.add(n, state.State, "", stage, state.Reason)
-	case api.NodeBooting:
+	case nodestate.Booting:
 		if state.Queued > 0 {
 			r.counts.Queued++
 			r.counts.Wait = max(r.counts.Wait, int(state.Queued))
@@ -159,7 +159,7 @@ func (r *nodeReview) add(n *inventory.Node, kind, code, stage, reason string) {
 
 // list returns the problems in the order of their kinds, and the problems of most nodes first.
 func (r *nodeReview) list() []api.NodeProblem {
-	kinds := append(slices.Clone(api.NodeStates), api.ProblemIncomplete)
+	kinds := append(slices.Clone(nodestate.All), api.ProblemIncomplete)
 	list := []api.NodeProblem{}
 	for _, p := range r.problems {
 		list = append(list, *p)

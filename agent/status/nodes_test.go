@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
@@ -18,10 +17,10 @@ import (
 var reviewed = time.Date(2026, 9, 1, 12, 0, 0, 0, time.UTC)
 
 // checkBriefStates demands the same states as in a complete review, and no request to other heads outside of a boot.
-func checkBriefStates(t *testing.T, inv *inventory.Inventory, progress map[string]api.Progress, want []api.NodeState) {
+func checkBriefStates(t *testing.T, inv *inventory.Inventory, progress map[string]nodestate.Progress, want []nodestate.NodeState) {
 	t.Helper()
-	got := briefStates(inv, reviewed, nil, func() map[string]api.Progress {
-		if state := want[0].State; state != api.NodeBooting && state != api.NodeStalled {
+	got := briefStates(inv, reviewed, nil, func() map[string]nodestate.Progress {
+		if state := want[0].State; state != nodestate.Booting && state != nodestate.Stalled {
 			t.Errorf("the heads were asked about a node that is %s", state)
 		}
 		return progress
@@ -37,73 +36,73 @@ func TestReviewNodes(t *testing.T) {
 	for name, tt := range map[string]struct {
 		node     inventory.Node
 		status   *status
-		progress map[string]api.Progress
+		progress map[string]nodestate.Progress
 		state    string
 		want     string // "": no problem
 	}{
-		"never reported": {state: api.NodeNew},
+		"never reported": {state: nodestate.New},
 		"installed long ago": {
 			status: &status{Stage: boot.StageSuccess, Time: reviewed.Add(-1e6 * time.Second)},
-			state:  api.NodeBooted,
+			state:  nodestate.Booted,
 		},
 		"installed with faults": {
 			status: &status{Stage: boot.StageSuccess, Problems: []string{"BMC: no answer"}},
-			state:  api.NodeBooted,
+			state:  nodestate.Booted,
 			want:   "incomplete install.success: BMC: no answer",
 		},
 		"a script failed": {
 			status: &status{Stage: boot.StagePartScript, Failed: true, Message: "+ wipefs -a /dev/nvme0n1\nwipefs: no such file\n\nexit status 1\n", Time: reviewed.Add(200 * time.Hour)},
-			state:  api.NodeFailed,
+			state:  nodestate.Failed,
 			want:   "failed install.partscript: exit status 1",
 		},
 		"no image": {
 			status: &status{Stage: boot.StageBootRequest, Failed: true, Message: "osimage 'compute' is not built"},
-			state:  api.NodeFailed,
+			state:  nodestate.Failed,
 			want:   "failed boot.request: osimage 'compute' is not built",
 		},
 		"a stage that has just begun": {
 			status: &status{Stage: boot.StageBootRequest, Time: reviewed.Add(4 * ago)},
-			state:  api.NodeBooting,
+			state:  nodestate.Booting,
 		},
 		"no report after the kernel": {
 			status: &status{Stage: boot.StageBootRequest, Time: reviewed.Add(7 * ago)},
-			state:  api.NodeStalled,
+			state:  nodestate.Stalled,
 			want:   "stalled boot.request: no report for 7 min",
 		},
 		"a long time in the queue for the kernel": {
-			status: &status{Stage: boot.StageBootRequest, Time: reviewed.Add(7 * ago)}, progress: map[string]api.Progress{"node001": {Queued: 419}},
-			state: api.NodeBooting,
+			status: &status{Stage: boot.StageBootRequest, Time: reviewed.Add(7 * ago)}, progress: map[string]nodestate.Progress{"node001": {Queued: 419}},
+			state: nodestate.Booting,
 		},
 		"a long script": {
 			status: &status{Stage: boot.StagePostScript, Time: reviewed.Add(14 * ago)},
-			state:  api.NodeBooting,
+			state:  nodestate.Booting,
 		},
 		"a hanging script": {
 			status: &status{Stage: boot.StagePostScript, Time: reviewed.Add(16 * ago)},
-			state:  api.NodeStalled,
+			state:  nodestate.Stalled,
 			want:   "stalled install.postscript: no report for 16 min",
 		},
 		"a long download": {
-			status: &status{Stage: boot.StageDownload, Time: reviewed.Add(60 * ago)}, progress: map[string]api.Progress{"node001": {Age: 3}},
-			state: api.NodeBooting,
+			status: &status{Stage: boot.StageDownload, Time: reviewed.Add(60 * ago)}, progress: map[string]nodestate.Progress{"node001": {Age: 3}},
+			state: nodestate.Booting,
 		},
 		"switched off while it downloads": {
 			status: &status{Stage: boot.StageDownload, Time: reviewed.Add(3 * ago)},
-			state:  api.NodeStalled,
+			state:  nodestate.Stalled,
 			want:   "stalled install.download: no report for 3 min",
 		},
 		"a time in the future": {
 			status: &status{Stage: boot.StageDownload, Time: reviewed.Add(84 * time.Hour), Head: "h3"},
-			state:  api.NodeStalled,
+			state:  nodestate.Stalled,
 			want:   "stalled install.download: the time of the last report is unknown: the clocks of the heads differed (head 'h3' took the report)",
 		},
 		"local boot": {
 			node: inventory.Node{NodeSettings: inventory.NodeSettings{LocalBoot: true}}, status: &status{Stage: boot.StageBootRequest, Message: boot.MessageLocalBoot, Time: reviewed.Add(99 * ago)},
-			state: api.NodeBooted,
+			state: nodestate.Booted,
 		},
 		"service mode": {
 			node: inventory.Node{NodeSettings: inventory.NodeSettings{Service: true}}, status: &status{Stage: boot.StageBootRequest, Message: boot.MessageService, Time: reviewed.Add(99 * ago)},
-			state: api.NodeService,
+			state: nodestate.Service,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -167,22 +166,22 @@ func TestStatesByHistory(t *testing.T) {
 		since          int // minutes
 		reason         string
 	}{
-		"up":                           {"50:boot.address 49:boot.request 48:install.success 47:up", api.NodeUp, 47, ""},
-		"up before the first report":   {"5:up", api.NodeUp, 5, ""},
-		"down":                         {"50:boot.address 48:install.success 47:up 9:down", api.NodeDown, 9, "no answer to pings"},
-		"switched off":                 {"50:boot.address 48:install.success 47:up 9:off", api.NodeOff, 9, ""},
-		"switched off during the boot": {"50:boot.address 48:install.download 9:off", api.NodeOff, 9, ""},
-		"switched on":                  {"50:boot.address 48:install.success 47:up 9:off 0.5:boot.address", api.NodeBooting, 0, ""},
-		"boots again":                  {"500:boot.address 480:install.success 470:up 9:down 0.5:boot.address", api.NodeBooting, 0, ""},
-		"no boot script":               {"4:boot.address 2:boot.address", api.NodeStalled, 4, "the machine has an address, but no boot script for 4 min"},
-		"the operating system starts":  {"6:boot.address 4:install.success", api.NodeBooted, 4, "installed, no answer to pings yet"},
-		"the operating system fails":   {"9:boot.address 7:install.success", api.NodeStalled, 7, "installed, but no answer to pings for 7 min"},
-		"crashes after each boot":      {"45:boot.address 43:install.success 42:up 40:boot.address 38:install.success 37:up 35:boot.address 33:install.success 32:up 30:boot.address 28:install.success 27:up 26:down", api.NodeLooping, 45, "4 boots, the previous boot ended at install.success"},
-		"crashes during the boot":      {"30:boot.address 29:boot.request 20:boot.address 19:boot.request 10:boot.address 9:boot.request 1:boot.address", api.NodeLooping, 30, "4 boots, the previous boot ended at boot.request"},
-		"up in the meantime":           {"50:boot.address 49:install.success 48:up 35:boot.address 30:install.success 3:boot.address 1:boot.request", api.NodeBooting, 3, ""},
-		"stable after three boots":     {"50:boot.address 48:install.success 40:boot.address 38:install.success 30:boot.address 28:install.success 27:up", api.NodeUp, 27, ""},
-		"off after three boots":        {"150:boot.address 148:install.success 140:boot.address 138:install.success 130:boot.address 128:install.success 127:up 126:down", api.NodeDown, 126, "no answer to pings"},
-		"three boots in more than 1 h": {"90:boot.address 88:boot.request 50:boot.address 48:boot.request 4:boot.address 3:boot.request", api.NodeBooting, 4, ""},
+		"up":                           {"50:boot.address 49:boot.request 48:install.success 47:up", nodestate.Up, 47, ""},
+		"up before the first report":   {"5:up", nodestate.Up, 5, ""},
+		"down":                         {"50:boot.address 48:install.success 47:up 9:down", nodestate.Down, 9, "no answer to pings"},
+		"switched off":                 {"50:boot.address 48:install.success 47:up 9:off", nodestate.Off, 9, ""},
+		"switched off during the boot": {"50:boot.address 48:install.download 9:off", nodestate.Off, 9, ""},
+		"switched on":                  {"50:boot.address 48:install.success 47:up 9:off 0.5:boot.address", nodestate.Booting, 0, ""},
+		"boots again":                  {"500:boot.address 480:install.success 470:up 9:down 0.5:boot.address", nodestate.Booting, 0, ""},
+		"no boot script":               {"4:boot.address 2:boot.address", nodestate.Stalled, 4, "the machine has an address, but no boot script for 4 min"},
+		"the operating system starts":  {"6:boot.address 4:install.success", nodestate.Booted, 4, "installed, no answer to pings yet"},
+		"the operating system fails":   {"9:boot.address 7:install.success", nodestate.Stalled, 7, "installed, but no answer to pings for 7 min"},
+		"crashes after each boot":      {"45:boot.address 43:install.success 42:up 40:boot.address 38:install.success 37:up 35:boot.address 33:install.success 32:up 30:boot.address 28:install.success 27:up 26:down", nodestate.Looping, 45, "4 boots, the previous boot ended at install.success"},
+		"crashes during the boot":      {"30:boot.address 29:boot.request 20:boot.address 19:boot.request 10:boot.address 9:boot.request 1:boot.address", nodestate.Looping, 30, "4 boots, the previous boot ended at boot.request"},
+		"up in the meantime":           {"50:boot.address 49:install.success 48:up 35:boot.address 30:install.success 3:boot.address 1:boot.request", nodestate.Booting, 3, ""},
+		"stable after three boots":     {"50:boot.address 48:install.success 40:boot.address 38:install.success 30:boot.address 28:install.success 27:up", nodestate.Up, 27, ""},
+		"off after three boots":        {"150:boot.address 148:install.success 140:boot.address 138:install.success 130:boot.address 128:install.success 127:up 126:down", nodestate.Down, 126, "no answer to pings"},
+		"three boots in more than 1 h": {"90:boot.address 88:boot.request 50:boot.address 48:boot.request 4:boot.address 3:boot.request", nodestate.Booting, 4, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tx := inventory.Empty().Begin()
@@ -194,7 +193,7 @@ func TestStatesByHistory(t *testing.T) {
 			review := reviewNodes(tx.Commit(1), reviewed, nil)
 			got := review.states[0]
 			for _, p := range review.list() {
-				if got.State == api.NodeOff && slices.Contains(p.Nodes, got.Name) {
+				if got.State == nodestate.Off && slices.Contains(p.Nodes, got.Name) {
 					t.Errorf("problem %+v", p)
 				}
 			}
@@ -209,7 +208,7 @@ func TestStatesByHistory(t *testing.T) {
 // TestSlowDownloads verifies that the speed of a node is compared with the speed of the nodes of the last hour.
 func TestSlowDownloads(t *testing.T) {
 	tx := inventory.Empty().Begin()
-	progress := map[string]api.Progress{"node000": {Percent: 10}, "node001": {Percent: 60}}
+	progress := map[string]nodestate.Progress{"node000": {Percent: 10}, "node001": {Percent: 60}}
 	for i := range 10 {
 		s := historyOf(t, "2:boot.request 1:install.download")
 		if i > 1 { // 100 % in 2 minutes
@@ -221,7 +220,7 @@ func TestSlowDownloads(t *testing.T) {
 	}
 	var got []string
 	for _, s := range reviewNodes(tx.Commit(1), reviewed, progress).states {
-		if s.State == api.NodeBooting && s.Reason != "" {
+		if s.State == nodestate.Booting && s.Reason != "" {
 			got = append(got, s.Name+": "+s.Reason)
 		}
 	}

@@ -6,12 +6,13 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
 // withSettings completes the field Settings of states.
-func withSettings(inv *inventory.Inventory, states []api.NodeState) []api.NodeState {
+func withSettings(inv *inventory.Inventory, states []nodestate.NodeState) []nodestate.NodeState {
 	settings := nodeconfig.Compare(inv)
 	for i, s := range states {
 		if n, ok := inv.Node(s.Name); ok {
@@ -23,7 +24,7 @@ func withSettings(inv *inventory.Inventory, states []api.NodeState) []api.NodeSt
 
 // settingsOf lists the nodes that are not known to have their present settings. It leaves out unknown systems on disks, which would stay
 // in the list until somebody erases them.
-func settingsOf(inv *inventory.Inventory, states []api.NodeState) (all []api.SettingsStatus) {
+func settingsOf(inv *inventory.Inventory, states []nodestate.NodeState) (all []api.SettingsStatus) {
 	nodes := map[string][]string{}
 	for _, s := range withSettings(inv, states) {
 		n, exists := inv.Node(s.Name)

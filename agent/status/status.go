@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/reserved"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/internal/settings/faults"
@@ -47,13 +48,13 @@ func FreeCaches(ctx context.Context, r *Reporter) error {
 func (r *Reporter) Self(context.Context) (api.HeadStatus, error) { return r.mesh.Status(), nil }
 
 // Progress returns the running downloads of the nodes, from every head.
-func (r *Reporter) Progress(ctx context.Context, _ []string) map[string]api.Progress {
+func (r *Reporter) Progress(ctx context.Context, _ []string) map[string]nodestate.Progress {
 	return progressIn(r.mesh.AskAll(ctx))
 }
 
 // progressIn returns the running downloads in the answers of the heads.
-func progressIn(answers map[string]api.HeadStatus) map[string]api.Progress {
-	all := map[string]api.Progress{}
+func progressIn(answers map[string]api.HeadStatus) map[string]nodestate.Progress {
+	all := map[string]nodestate.Progress{}
 	for _, s := range answers {
 		for node, p := range s.Progress {
 			if known, ok := all[node]; !ok || p.Age < known.Age {

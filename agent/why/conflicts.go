@@ -6,7 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/finding"
 )
 
 // maxProbed limits the nodes whose addresses a request looks for on the wire. luna doctor looks for all addresses.
@@ -14,18 +15,18 @@ const maxProbed = 256
 
 // wireSources are Sources that can find address conflicts.
 type wireSources interface {
-	ConflictFindings(ctx context.Context, nodes []string) []api.Warning
+	ConflictFindings(ctx context.Context, nodes []string) []finding.Warning
 }
 
 // conflictChecks keeps the last result for the whole cluster, because an open web page asks every few seconds.
 type conflictChecks struct {
 	mu       sync.Mutex
 	at       time.Time
-	warnings []api.Warning
+	warnings []finding.Warning
 }
 
 // find returns the address conflicts of the selected nodes. In a large cluster without a selection, nodes with problems come first.
-func (c *conflictChecks) find(ctx context.Context, sources Sources, selected []string, states []api.NodeState) []api.Warning {
+func (c *conflictChecks) find(ctx context.Context, sources Sources, selected []string, states []nodestate.NodeState) []finding.Warning {
 	wire, ok := sources.(wireSources)
 	if !ok {
 		return nil

@@ -11,8 +11,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/diagnosis"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -47,12 +48,12 @@ func TestRefusing(t *testing.T) {
 
 func TestSSHTargets(t *testing.T) {
 	now := time.Now()
-	states := map[string]api.NodeState{
-		"recent":    {State: api.NodeUp, Stage: inventory.StageSuccess, Since: now.Add(-time.Hour)},
-		"old":       {State: api.NodeUp, Stage: inventory.StageSuccess, Since: now.Add(-9 * time.Hour)},
-		"starting":  {State: api.NodeUp, Stage: inventory.StageSuccess, Since: now.Add(-time.Second)},
-		"no-boot":   {State: api.NodeUp, Since: now.Add(-time.Hour)},
-		"not-there": {State: api.NodeDown, Stage: inventory.StageSuccess, Since: now.Add(-time.Hour)},
+	states := map[string]nodestate.NodeState{
+		"recent":    {State: nodestate.Up, Stage: plan.StageSuccess, Since: now.Add(-time.Hour)},
+		"old":       {State: nodestate.Up, Stage: plan.StageSuccess, Since: now.Add(-9 * time.Hour)},
+		"starting":  {State: nodestate.Up, Stage: plan.StageSuccess, Since: now.Add(-time.Second)},
+		"no-boot":   {State: nodestate.Up, Since: now.Add(-time.Hour)},
+		"not-there": {State: nodestate.Down, Stage: plan.StageSuccess, Since: now.Add(-time.Hour)},
 	}
 	tx := inventory.Empty().Begin()
 	tx.Put(&inventory.Network{ID: 1, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.30.0.0/16")}})

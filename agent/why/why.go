@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/diagnosis"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
@@ -33,7 +34,7 @@ const (
 type Sources interface {
 	View() *inventory.Inventory
 	Status(ctx context.Context) (api.ClusterStatus, error)
-	States(ctx context.Context, names []string) []api.NodeState
+	States(ctx context.Context, names []string) []nodestate.NodeState
 	Events(ctx context.Context, q api.EventQuery) []api.Event
 	Machines(ctx context.Context) []api.Machine
 	MACs(ctx context.Context) ([]api.PortMAC, error)
@@ -82,7 +83,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 			status = narrow.Health
 		}
 	}
-	var conflicts []api.Warning
+	var conflicts []finding.Warning
 	var parts sync.WaitGroup
 	parts.Go(func() { f.Cluster, _ = status(ctx) }) // after an error, the findings have no heads
 	parts.Go(func() { f.Machines = e.sources.Machines(ctx) })
@@ -110,10 +111,10 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 
 // events returns the events of the nodes for which package diagnosis looks for a cause. A running node has no cause, and an installed
 // node has a cause only in requests with selected nodes. The events of 10,000 nodes would have a size of 30 MB for each head.
-func (e *Explainer) events(ctx context.Context, states []api.NodeState, selected bool, since time.Time) []api.Event {
+func (e *Explainer) events(ctx context.Context, states []nodestate.NodeState, selected bool, since time.Time) []api.Event {
 	var nodes []string
 	for _, s := range states {
-		if s.State != api.NodeUp && (selected || s.State != api.NodeBooted) {
+		if s.State != nodestate.Up && (selected || s.State != nodestate.Booted) {
 			nodes = append(nodes, s.Name)
 		}
 	}
@@ -153,9 +154,9 @@ func (e *Explainer) machineEvents(ctx context.Context, q api.EventQuery) []api.E
 }
 
 // withProblem returns the nodes whose state is a problem.
-func withProblem(states []api.NodeState) (nodes []string) {
+func withProblem(states []nodestate.NodeState) (nodes []string) {
 	for _, s := range states {
-		if !slices.Contains([]string{api.NodeUp, api.NodeOff, api.NodeBooting, api.NodeService, api.NodeNetboot, api.NodeMaintenance}, api.CountsAs(s)) {
+		if !slices.Contains([]string{nodestate.Up, nodestate.Off, nodestate.Booting, nodestate.Service, nodestate.Netboot, api.NodeMaintenance}, api.CountsAs(s)) {
 			nodes = append(nodes, s.Name)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clustervision/luna/agent"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/internal/text/bounded"
 	"github.com/clustervision/luna/internal/text/textfile"
 )
@@ -24,7 +24,7 @@ import (
 // settings is the configuration of the agent. Each setting is a flag, an environment variable LUNA_* and a key of
 // the configuration file, with the same name.
 type settings struct {
-	agent               agent.Config
+	agent               config.Config
 	file                string // empty: packagedFile, if the file exists
 	bind, level, format string
 	// source is the origin of each setting, for error messages: the command line, a variable, or a line of the
@@ -36,7 +36,7 @@ type settings struct {
 const packagedFile = "/etc/luna/agent.yaml"
 
 func newSettings(version string) *settings {
-	s := &settings{agent: agent.Defaults(), source: map[string]string{}}
+	s := &settings{agent: config.Defaults(), source: map[string]string{}}
 	s.agent.Version = version
 	return s
 }
@@ -124,7 +124,7 @@ func (s *settings) complete() error {
 		}
 	}
 	c.Name = cmp.Or(c.Name, shortHostname())
-	c.Installer = cmp.Or(c.Installer, installer(agent.Defaults().Installer))
+	c.Installer = cmp.Or(c.Installer, installer(config.Defaults().Installer))
 	for _, invalid := range c.Check() {
 		errs = append(errs, s.settingError(invalid.Key, invalid.Err, invalid.Beside))
 	}

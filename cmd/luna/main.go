@@ -16,7 +16,7 @@ import (
 	"github.com/clustervision/luna/cli"
 	_ "github.com/clustervision/luna/cmd/luna/internal/firstgc" // for a quick start
 	"github.com/clustervision/luna/consensus"
-	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/sandbox"
 	"github.com/clustervision/luna/internal/text/buildversion"
 )
 
@@ -24,7 +24,7 @@ import (
 var version string
 
 func main() {
-	image.ChrootChild()    // for the child process of lchroot and of packing
+	sandbox.ChrootChild()  // for the child process of lchroot and of packing
 	consensus.CheckChild() // for the child process of the agent, which checks the Raft log
 	agent.ImageTestChild() // for the child process of luna osimage test
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

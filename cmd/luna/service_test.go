@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clustervision/luna/agent"
+	"github.com/clustervision/luna/agent/config"
 )
 
 // fakeServiceManager opens a notification socket like systemd, and returns a function for the next message
@@ -46,7 +47,7 @@ func TestNotify(t *testing.T) {
 	next := fakeServiceManager(t)
 	t.Setenv("WATCHDOG_USEC", "60000000")
 	dir := t.TempDir()
-	c := agent.Config{Name: "h1", DataDir: dir, Socket: filepath.Join(dir, "s"), Logger: slog.New(slog.DiscardHandler)}
+	c := config.Config{Name: "h1", DataDir: dir, Socket: filepath.Join(dir, "s"), Logger: slog.New(slog.DiscardHandler)}
 	c.TFTPPort, c.DHCPPort, c.DNSPort = -1, -1, -1
 	a, err := agent.New(c)
 	if err != nil {

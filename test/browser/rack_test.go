@@ -10,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -20,7 +21,7 @@ func (s story) fallSilent(hostlist string) {
 	must(s, err)
 	now := time.Now()
 	yesterday := now.Add(-24 * time.Hour)
-	for _, status := range []inventory.Status{{Stage: inventory.StageSuccess, Time: yesterday, Head: "h1"}, {Up: true, UpSince: yesterday}, {UpSince: now}} {
+	for _, status := range []inventory.Status{{Stage: plan.StageSuccess, Time: yesterday, Head: "h1"}, {Up: true, UpSince: yesterday}, {UpSince: now}} {
 		var c inventory.RecordStatus
 		for _, name := range names {
 			c.Statuses = append(c.Statuses, inventory.NodeStatus{Name: name, Status: status})
@@ -35,7 +36,7 @@ func TestRackAndMaintenance(t *testing.T) {
 	s := newStory(t, agenttest.Mesh(t, 1)[0])
 	s.luna("node add c[081-120] -g compute tags=rack3")
 	s.luna("node add c300 -g compute tags=rack10 comment=spare")
-	s.record(inventory.Status{Stage: inventory.StageSuccess})
+	s.record(inventory.Status{Stage: plan.StageSuccess})
 	s.record(inventory.Status{Up: true, UpSince: time.Now()})
 	s.fallSilent("c[081-120]")
 	s.show("#/", "c[081-120]: down")

@@ -12,6 +12,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -144,7 +145,7 @@ func BenchmarkTable(b *testing.B) {
 	h := agenttest.Mesh(b, 1)[0]
 	add := kit.AddNodes{Group: "compute"}
 	var report inventory.RecordStatus
-	installed := inventory.Status{Stage: inventory.StageSuccess, Time: time.Now(), Head: "h1"}
+	installed := inventory.Status{Stage: plan.StageSuccess, Time: time.Now(), Head: "h1"}
 	for i := range nodes {
 		add.Names = append(add.Names, nameOf(i))
 		report.Statuses = append(report.Statuses, inventory.NodeStatus{Name: nameOf(i), Status: installed})

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/site"
 )
@@ -340,7 +340,7 @@ func missedWithoutQuorum(c *cluster) {
 	}))
 	out := c.sync(1, "*", "--timeout", "2s")
 	c.contains(out, "node001: changed", "node002: missed: port 22: connection refused", "node003: missed: port 22: no ", "missed: node[002-003]")
-	var results []api.SyncResult
+	var results []nodesync.SyncResult
 	c.must(json.NewDecoder(strings.NewReader(c.sync(1, "node[001-002]", "--on-head", "-o", "json"))).Decode(&results))
 	c.equal(fmt.Sprint(results), "[{node001 unchanged [] [] [] } {node002 missed [] [] [] port 22: connection refused}]")
 }

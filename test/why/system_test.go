@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -36,7 +37,7 @@ func TestWhyAfterTheInstaller(t *testing.T) {
 		nodes[name] = n
 		c.luna(t, "node add -g compute -n "+name+" --mac "+n.MAC().String())
 		c.install(ctx, t, n)
-		c.reaches(ctx, t, name, api.NodeUp)
+		c.reaches(ctx, t, name, nodestate.Up)
 	}
 	for _, name := range []string{"restarted", "local"} {
 		ssh, err := nodes[name].Listen(":22")
@@ -46,7 +47,7 @@ func TestWhyAfterTheInstaller(t *testing.T) {
 	for i := range 3 {
 		c.luna(t, fmt.Sprint("osimage set compute kernopts=loglevel=", i))
 		c.install(ctx, t, nodes["restarted"])
-		c.reaches(ctx, t, "restarted", api.NodeUp)
+		c.reaches(ctx, t, "restarted", nodestate.Up)
 	}
 	installed := c.version(t, "local")
 	must(t, os.WriteFile(filepath.Join(c.dir, "compute", "new"), nil, 0o644))
@@ -59,9 +60,9 @@ func TestWhyAfterTheInstaller(t *testing.T) {
 	c.bootLocally(ctx, t, nodes["local"])
 	c.bootLocally(ctx, t, nodes["baddisk"])
 	c.install(ctx, t, nodes["nonet"])
-	c.reaches(ctx, t, "local", api.NodeUp)
-	c.reaches(ctx, t, "baddisk", api.NodeBooted)
-	c.reaches(ctx, t, "nonet", api.NodeBooted)
+	c.reaches(ctx, t, "local", nodestate.Up)
+	c.reaches(ctx, t, "baddisk", nodestate.Booted)
+	c.reaches(ctx, t, "nonet", nodestate.Booted)
 	c.killLeader(ctx, t)
 
 	found := c.findsInCluster(ctx, t, map[string]string{"baddisk": "disk-silent", "nonet": "never-up", "nossh": "no-ssh"})
@@ -70,7 +71,7 @@ func TestWhyAfterTheInstaller(t *testing.T) {
 	}
 	c.undoWorks(t, found["nonet"], "postscript")
 	for _, name := range []string{"restarted", "local"} {
-		c.reaches(ctx, t, name, api.NodeUp)
+		c.reaches(ctx, t, name, nodestate.Up)
 		if f, ok := found[name]; ok && f.Rule != "old-version" {
 			t.Errorf("%s has a problem: %+v", name, f)
 		}

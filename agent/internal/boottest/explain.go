@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/diagnosis"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/internal/text/released"
 )
@@ -92,7 +93,7 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 	facts := diagnosis.Facts{
 		IsTest: true,
 		Now:    time.Now().Add(installTimeout), Inventory: r.head.view(), Selected: []string{r.Node}, // later, because the rules wait for slow nodes
-		States:  []api.NodeState{{Name: r.Node, State: api.NodeStalled, Stage: s.Stage}},
+		States:  []nodestate.NodeState{{Name: r.Node, State: nodestate.Stalled, Stage: s.Stage}},
 		Console: map[string][]string{r.Node: matching(r.lines, decisive)},
 	}
 	facts.Events, _ = r.head.Events(ctx, api.EventQuery{}) // after an error, fewer rules apply
@@ -100,7 +101,7 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 		c.Output = lastLines(lines)
 	}
 	if s.Failed {
-		facts.States[0].State = api.NodeFailed
+		facts.States[0].State = nodestate.Failed
 		c.Output = lastLines(strings.Split(strings.TrimSpace(s.Message), "\n"))
 	}
 	for _, f := range diagnosis.Explain(facts) {

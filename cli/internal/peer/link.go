@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -27,7 +28,7 @@ func setBootLink(links []*link, boot *link) {
 			l.settings.Members[at] = inventory.BootIF
 			l.settings.Options = strings.TrimSpace(strings.Replace(l.settings.Options+" ", "primary="+boot.name+" ", "primary="+inventory.BootIF+" ", 1))
 		}
-		if resolved := l.settings.Resolve(l.name); resolved.Type == inventory.TypeVLAN && resolved.Parent == boot.name {
+		if resolved := l.settings.Resolve(l.name); resolved.Type == plan.TypeVLAN && resolved.Parent == boot.name {
 			l.settings.Parent = inventory.BootIF
 		}
 	}
@@ -38,13 +39,13 @@ func setBootLink(links []*link, boot *link) {
 func (l *link) setType(text string) bool {
 	kind := strings.ToLower(text)
 	if kind == "omnipath" {
-		kind = inventory.TypeInfiniBand
+		kind = plan.TypeInfiniBand
 	}
-	if !slices.Contains([]string{"", inventory.TypeEthernet, inventory.TypeInfiniBand, inventory.TypeBond, inventory.TypeBridge, inventory.TypeVLAN}, kind) {
+	if !slices.Contains([]string{"", plan.TypeEthernet, plan.TypeInfiniBand, plan.TypeBond, plan.TypeBridge, plan.TypeVLAN}, kind) {
 		return false
 	}
 	// Both programs call a VLAN with a name such as eno1.100 ethernet.
-	if implied := l.settings.Resolve(l.name).Type; kind != implied && (kind != inventory.TypeEthernet || implied != inventory.TypeVLAN) {
+	if implied := l.settings.Resolve(l.name).Type; kind != implied && (kind != plan.TypeEthernet || implied != plan.TypeVLAN) {
 		l.settings.Type = kind
 	}
 	return true
@@ -54,7 +55,7 @@ func (l *link) setType(text string) bool {
 func (l *link) kind() string { return l.settings.Resolve(l.name).Type }
 
 func (l *link) canHaveMembers() bool {
-	return l.kind() == inventory.TypeBond || l.kind() == inventory.TypeBridge
+	return l.kind() == plan.TypeBond || l.kind() == plan.TypeBridge
 }
 
 // isAbove reports whether an interface has the named interface as a member or as its parent.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // The limits of an MTU that the heads accept.
@@ -37,7 +37,7 @@ func (c *converter) setMTU(n *node, l *link) {
 	if slices.ContainsFunc(l.addresses, address.Is6) {
 		least = minMTU6
 	}
-	if l.kind() == inventory.TypeInfiniBand || slices.ContainsFunc(n.links, func(m *link) bool { return l.isAbove(m.name) && m.kind() == inventory.TypeInfiniBand }) {
+	if l.kind() == plan.TypeInfiniBand || slices.ContainsFunc(n.links, func(m *link) bool { return l.isAbove(m.name) && m.kind() == plan.TypeInfiniBand }) {
 		most = maxDatagram
 	}
 	for _, other := range n.links {
@@ -65,7 +65,7 @@ func (c *converter) networkMTU(object string, net *network, v value) int {
 	isInNetwork := func(a address) bool { return net.Prefix.Contains(a.Addr) }
 	for _, n := range c.nodes {
 		for _, l := range n.links {
-			if slices.ContainsFunc(l.addresses, isInNetwork) && l.kind() == inventory.TypeInfiniBand {
+			if slices.ContainsFunc(l.addresses, isInNetwork) && l.kind() == plan.TypeInfiniBand {
 				most = maxDatagram
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // onePerCard combines the network devices of the same card, because a card is one interface in Luna.
@@ -32,7 +32,7 @@ func (d *netdev) sharesCardWith(other *netdev) bool {
 
 // priority is highest for the device whose settings the card gets.
 func (d *netdev) priority() (rank int) {
-	for _, applies := range []bool{d.kind() != inventory.TypeVLAN, d.primary.text != "", d.hwaddr.text != "", d.network == "default", d.device.text != ""} {
+	for _, applies := range []bool{d.kind() != plan.TypeVLAN, d.primary.text != "", d.hwaddr.text != "", d.network == "default", d.device.text != ""} {
 		rank *= 2
 		if applies {
 			rank++

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
@@ -46,7 +47,7 @@ func (w *warewulf) links(n *node, f nodeFields) {
 	}
 	boot := w.bootDevice(devices)
 	for _, d := range devices {
-		if d.kind() == inventory.TypeBond {
+		if d.kind() == plan.TypeBond {
 			d.setBondOptions(w.isOld && !w.before45 || d.isOldStyle)
 		}
 		d.rest.dropRest(deviceReasons, noField)
@@ -104,7 +105,7 @@ func (w *warewulf) bootDevice(devices []*netdev) (boot *netdev) {
 	var best []int
 	for _, d := range devices {
 		signs := w.bootSigns(d, d.stack(devices))
-		if d.kind() == inventory.TypeEthernet && slices.Compare(signs, best) > 0 {
+		if d.kind() == plan.TypeEthernet && slices.Compare(signs, best) > 0 {
 			boot = d
 			best = signs
 		}
@@ -141,13 +142,13 @@ func (w *warewulf) bootFrom(n *node, boot *netdev, devices []*netdev) {
 	if hwaddr != boot.hwaddr {
 		w.alert(n.name, hwaddr, "the file does not say which card has this address. Luna assumes "+boot.name+", and calls it BOOTIF")
 	}
-	isBootBond := func(upper *netdev) bool { return upper.kind() == inventory.TypeBond && slices.Contains(stack, upper) }
+	isBootBond := func(upper *netdev) bool { return upper.kind() == plan.TypeBond && slices.Contains(stack, upper) }
 	for _, d := range devices {
-		isOtherCard := d != boot && d.kind() == inventory.TypeEthernet && d.hwaddr.text != ""
+		isOtherCard := d != boot && d.kind() == plan.TypeEthernet && d.hwaddr.text != ""
 		if isOtherCard && slices.ContainsFunc(d.stack(devices), isBootBond) {
 			w.addCard(n, d.hwaddr)
 		}
-		if slices.Contains(stack, d) && d.kind() != inventory.TypeVLAN {
+		if slices.Contains(stack, d) && d.kind() != plan.TypeVLAN {
 			d.primary.use()
 		} else {
 			w.drop(n.name, d.primary, "the node boots from "+boot.name+", so its name resolves to the address of this card")
@@ -213,8 +214,8 @@ func (d *netdev) readType(kind value) {
 	default:
 		kind.ifUnused("Luna has no such type of interfaces, so the interface gets the type " + d.kind())
 	}
-	if strings.Count(d.hwaddr.text, ":") >= 7 && d.kind() == inventory.TypeEthernet {
-		d.settings.Type = inventory.TypeInfiniBand
+	if strings.Count(d.hwaddr.text, ":") >= 7 && d.kind() == plan.TypeEthernet {
+		d.settings.Type = plan.TypeInfiniBand
 	}
 }
 
@@ -252,7 +253,7 @@ func (d *netdev) setBondOptions(isFixed bool) {
 		texts["mode"] = "802.3ad"
 	}
 	var options []string
-	for _, option := range inventory.LinkOptions[inventory.TypeBond] {
+	for _, option := range inventory.LinkOptions[plan.TypeBond] {
 		if option == "xmit_hash_policy" && slices.Contains(hashingModes, texts["mode"]) {
 			texts[option] = "layer2+3"
 		}

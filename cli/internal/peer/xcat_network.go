@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -68,7 +69,7 @@ func (x *xcat) cardBelow(n *node, links []*link, l *link) *link {
 		}
 		l = links[indexOf(links, first)]
 	}
-	if l.canHaveMembers() || l.kind() == inventory.TypeVLAN {
+	if l.canHaveMembers() || l.kind() == plan.TypeVLAN {
 		x.drop(n.name, card, "the "+l.kind()+" "+l.name+" has no members, so its address goes to the plain card with the MAC address")
 		l.settings = inventory.InterfaceSettings{}
 	}
@@ -118,11 +119,11 @@ func (x *xcat) nics(o *stanza) (links []*link) {
 // defaultOptions returns the options that the script confignetwork gives to a bond or a bridge.
 func defaultOptions(l *link, links []*link) string {
 	switch {
-	case l.kind() == inventory.TypeBridge:
+	case l.kind() == plan.TypeBridge:
 		return "stp=yes"
-	case l.kind() != inventory.TypeBond:
+	case l.kind() != plan.TypeBond:
 		return ""
-	case slices.ContainsFunc(links, func(m *link) bool { return l.isAbove(m.name) && m.kind() == inventory.TypeInfiniBand }):
+	case slices.ContainsFunc(links, func(m *link) bool { return l.isAbove(m.name) && m.kind() == plan.TypeInfiniBand }):
 		return "mode=active-backup miimon=100 fail_over_mac=active"
 	}
 	return "mode=802.3ad miimon=100"
@@ -168,7 +169,7 @@ func (x *xcat) nic(o *stanza, name string) *link {
 			l.settings.Parent = lower.use()
 		}
 	}
-	if l.kind() == inventory.TypeVLAN && l.settings.Resolve(name).VLAN == 0 { // a name such as bond0vlan7
+	if l.kind() == plan.TypeVLAN && l.settings.Resolve(name).VLAN == 0 { // a name such as bond0vlan7
 		l.settings.VLAN, _ = strconv.Atoi(name[len(strings.TrimRight(name, "0123456789")):]) // the head refuses a VLAN without an ID
 	}
 	return l
@@ -198,7 +199,7 @@ func (x *xcat) extraParams(o *stanza, l *link) {
 			l.mtu = v.withText(text)
 		case key == "GATEWAY" && len(l.addresses) > 0:
 			l.addresses[0].gateway = v.withText(text)
-		case l.kind() == inventory.TypeBond && slices.Contains(inventory.LinkOptions[inventory.TypeBond], key):
+		case l.kind() == plan.TypeBond && slices.Contains(inventory.LinkOptions[plan.TypeBond], key):
 			v.use()
 			options = append(options, param)
 		default:

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/inventory"
 )
@@ -17,7 +16,7 @@ import (
 const waitInterval = 2 * time.Second
 
 // ask completes a request, and sends it to the heads.
-func (r *rollout) ask(ctx context.Context, request api.TurnRequest) (api.Turns, error) {
+func (r *rollout) ask(ctx context.Context, request canary.TurnRequest) (canary.Turns, error) {
 	request.Rollout = r.id
 	request.Canaries = r.Canaries
 	request.Batch = r.Batch
@@ -26,7 +25,7 @@ func (r *rollout) ask(ctx context.Context, request api.TurnRequest) (api.Turns, 
 	request.Tests = r.tests()
 	request.Aim = r.aim
 	request.Keys = r.cluster.Keys()
-	return patiently(ctx, r.noHead, func() (api.Turns, error) {
+	return patiently(ctx, r.noHead, func() (canary.Turns, error) {
 		request.Patient = r.isPatient
 		return r.cluster.Turns(ctx, request)
 	})
@@ -54,12 +53,12 @@ func (o Options) hasTest(test string) bool {
 	return test == o.checkDigest() || slices.Contains(o.tests(), test)
 }
 
-func (r *rollout) wishes(ctx context.Context, open []*node) []api.TurnWish {
+func (r *rollout) wishes(ctx context.Context, open []*node) []canary.TurnWish {
 	peers := r.newPeers()
-	all := make([]api.TurnWish, len(open))
+	all := make([]canary.TurnWish, len(open))
 	for i, n := range open {
 		s := n.api.Standing
-		w := api.TurnWish{Node: n.Node, System: s.System, Reported: n.api.State.Reported, Restart: n.action == restart}
+		w := canary.TurnWish{Node: n.Node, System: s.System, Reported: n.api.State.Reported, Restart: n.action == restart}
 		w.SSH = n.access.hasSSH()
 		w.Login = n.access.hasLogin
 		w.Interfaces = n.access.survey.Present
@@ -174,7 +173,7 @@ func (r *rollout) plan(ctx context.Context, open []*node) (stopped string, _ err
 	if stopped := r.review(nil); stopped != "" || open == nil {
 		return stopped, nil
 	}
-	request := api.TurnRequest{Plan: true, Wishes: r.wishes(ctx, open)}
+	request := canary.TurnRequest{Plan: true, Wishes: r.wishes(ctx, open)}
 	if r.Overrule {
 		request.Overrule = names(r.nodes)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -27,7 +28,7 @@ func (r *rollout) takeAim(ctx context.Context, all []api.Deployment) (_ []api.De
 		return all, err
 	}
 	r.aim = inventory.Aim{Drafts: !r.Promoted, Version: r.Version}
-	unpromoted := groupsBy(all, func(s *api.Standing) string { return s.Unpromoted })
+	unpromoted := groupsBy(all, func(s *canary.Standing) string { return s.Unpromoted })
 	switch {
 	case r.Version != "":
 		r.sameAim = " --version " + r.Version
@@ -45,7 +46,7 @@ func (r *rollout) takeAim(ctx context.Context, all []api.Deployment) (_ []api.De
 }
 
 // draftOf returns the draft at which the rollout aims for a node, or "".
-func draftOf(s *api.Standing) string {
+func draftOf(s *canary.Standing) string {
 	if s.Kept.Draft && s.Recalled == "" {
 		return s.Kept.Version
 	}
@@ -60,7 +61,7 @@ func (r *rollout) announce(format string, groups map[string]string) {
 }
 
 // groupsBy returns the host lists of the groups that have the same version in a field of their nodes.
-func groupsBy(all []api.Deployment, version func(*api.Standing) string) map[string]string {
+func groupsBy(all []api.Deployment, version func(*canary.Standing) string) map[string]string {
 	groups := map[string][]string{}
 	for _, d := range all {
 		if id := version(d.Standing); id != "" && !slices.Contains(groups[id], d.Standing.Group) {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
@@ -29,7 +29,7 @@ const (
 
 // observation is the state of a node at a time.
 type observation struct {
-	api.NodeState
+	nodestate.NodeState
 	// at is the time since the start of the batch, without the outages of the heads. So an outage makes no node late.
 	at time.Duration
 }
@@ -38,7 +38,7 @@ type observation struct {
 type event struct {
 	node   *node
 	note   string
-	result *api.TurnResult
+	result *canary.TurnResult
 	ended  *turn
 }
 
@@ -47,9 +47,9 @@ type batch struct {
 	*rollout
 	title   string
 	open    map[*node]chan observation
-	results []api.TurnResult // that the heads do not have yet
-	renewed time.Time        // the turns of the canaries
-	held    time.Time        // all turns
+	results []canary.TurnResult // that the heads do not have yet
+	renewed time.Time           // the turns of the canaries
+	held    time.Time           // all turns
 
 	clock    time.Duration // see observation
 	polled   time.Time
@@ -142,7 +142,7 @@ func (b *batch) handle(e event) {
 // poll gives the turns the states of their nodes, and gives the heads the new results.
 func (b *batch) poll(ctx context.Context) error {
 	open := slices.Collect(maps.Keys(b.open))
-	states, err := patiently(ctx, b.noHead, func() ([]api.NodeState, error) {
+	states, err := patiently(ctx, b.noHead, func() ([]nodestate.NodeState, error) {
 		states, err := b.cluster.States(ctx, hostlist(open))
 		if err == nil {
 			b.clock += time.Since(b.polled)
@@ -179,7 +179,7 @@ func (b *batch) renew(open []*node) {
 		b.held = time.Now()
 	}
 	for _, n := range only(open, func(n *node) bool { return n.Canary || renewsAll }) {
-		b.results = append(b.results, api.TurnResult{Node: n.Node, Outcome: canary.OutcomeRunning})
+		b.results = append(b.results, canary.TurnResult{Node: n.Node, Outcome: canary.OutcomeRunning})
 	}
 }
 
@@ -187,7 +187,7 @@ func (b *batch) record(ctx context.Context) error {
 	if b.results == nil {
 		return nil
 	}
-	if _, err := b.ask(ctx, api.TurnRequest{Results: b.results}); err != nil {
+	if _, err := b.ask(ctx, canary.TurnRequest{Results: b.results}); err != nil {
 		return err
 	}
 	b.results = nil
@@ -214,13 +214,13 @@ func replace(c chan observation, o observation) {
 }
 
 // stages counts the nodes in each stage.
-func stages(states []api.NodeState) string {
+func stages(states []nodestate.NodeState) string {
 	counts := map[string]int{}
 	for _, s := range states {
 		switch s.State {
-		case api.NodeBooting:
+		case nodestate.Booting:
 			counts[cmp.Or(s.Stage, "in the firmware")]++
-		case api.NodeBooted:
+		case nodestate.Booted:
 			counts["installed"]++
 		default:
 			counts[s.State]++

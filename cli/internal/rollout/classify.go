@@ -95,21 +95,21 @@ func (r *rollout) decide(n *node) (state, reason string) {
 		return Skipped, "the node has got the newer version " + d.Standing.Newer + " meanwhile"
 	case r.Force:
 		return Pending, ""
-	case d.State.State == api.NodeOff:
+	case d.State.State == nodestate.Off:
 		return Skipped, "the node is off"
-	case d.State.State == api.NodeNew:
+	case d.State.State == nodestate.New:
 		return Skipped, "the node has never booted"
 	case n.mustRestart, history == canary.Restarting, history == canary.Unverified, isReinstalled(d):
 		return Pending, ""
 	case d.LocalBoot:
 		return n.decideLocal()
-	case hasWanted && d.State.State == api.NodeDown && !history.MayBeBroken():
+	case hasWanted && d.State.State == nodestate.Down && !history.MayBeBroken():
 		return Skipped, "the node has its target version, but is down"
 	case d.Standing.Withheld != "": // the heads answer with the failed canary, or let the node go back to the last good version
 		return Pending, ""
 	case r.needsSettings(d), needsPromotion(d):
 		return Pending, ""
-	case hasWanted && d.Standing.Restored != "" && d.State.State != api.NodeBooting:
+	case hasWanted && d.Standing.Restored != "" && d.State.State != nodestate.Booting:
 		return Missed, "Luna does not know what the node runs since the restore of a backup: --settings restarts it"
 	case n.isCurrent():
 		return Current, ""
@@ -161,11 +161,11 @@ func (o Options) needsSettings(d api.Deployment) bool {
 // actionOf returns how the turn of a node begins. A restart must not interrupt an installation, or the start of the wanted version.
 func (r *rollout) actionOf(n *node) action {
 	d := n.api
-	isStarting := d.State.State == api.NodeBooted && d.State.Version == d.Wanted && d.Standing.Failure == ""
+	isStarting := d.State.State == nodestate.Booted && d.State.Version == d.Wanted && d.Standing.Failure == ""
 	switch {
 	case n.mustRestart:
 		return restart
-	case d.State.State == api.NodeBooting:
+	case d.State.State == nodestate.Booting:
 		return wait
 	case r.Force, isReinstalled(d), r.needsSettings(d), needsPromotion(d) && d.Standing.State() != canary.Unverified:
 		return restart

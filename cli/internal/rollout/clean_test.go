@@ -13,6 +13,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -79,9 +80,9 @@ func (s *stoppable) Deployments(ctx context.Context, nodes string, kexec bool, a
 	return all, err
 }
 
-func (s *stoppable) LogIn(ctx context.Context, d api.Deployment) (api.Survey, error) {
+func (s *stoppable) LogIn(ctx context.Context, d api.Deployment) (nodesync.Survey, error) {
 	if s.noKey {
-		return api.Survey{}, errors.New("no SSH key")
+		return nodesync.Survey{}, errors.New("no SSH key")
 	}
 	return s.process.LogIn(ctx, d)
 }

@@ -18,7 +18,7 @@ const testCheck = "check"
 // examination is the result of the tests of an installed node.
 type examination struct {
 	hasSSH, hasLogin bool
-	survey           api.Survey
+	survey           nodesync.Survey
 	lack             *failure // nil: the node is healthy
 }
 
@@ -59,7 +59,7 @@ func (o Options) examine(ctx context.Context, c Cluster, d api.Deployment, healt
 }
 
 // lackOfInterface fails a node that has lost an interface. No failure is final, because some drivers load late.
-func lackOfInterface(s api.Survey, health nodestate.Health) *failure {
+func lackOfInterface(s nodesync.Survey, health nodestate.Health) *failure {
 	for _, name := range s.Absent {
 		if slices.Contains(health.Interfaces, name) {
 			return &failure{kind: unhealthy, reason: "installed, but since the restart, " + problem.OfCard(name, s.Cards).Text}

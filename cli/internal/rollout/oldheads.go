@@ -32,7 +32,7 @@ func (r *rollout) adaptToHeads(selected []api.Deployment) error {
 type formatNine struct{ Cluster }
 
 // Turns implements Cluster.
-func (c formatNine) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error) {
+func (c formatNine) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error) {
 	r.Tests = nil
 	r.Keys = ""
 	r.Wishes = slices.Clone(r.Wishes)
@@ -91,7 +91,7 @@ func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool, 
 		o.facts[s.Name] = f
 		all[i].Standing = o.ledger.Standing(f, o.peers[d.Wanted])
 		runsWanted := s.Version == d.Wanted && s.Up
-		mayBeCanary := s.State == api.NodeBooting || nodestate.IsTrying(s, d.Wanted) || runsWanted // of an earlier command
+		mayBeCanary := s.State == nodestate.Booting || nodestate.IsTrying(s, d.Wanted) || runsWanted // of an earlier command
 		if !all[i].Standing.Known {
 			all[i].Standing.Damaged = mayBeCanary
 		}
@@ -100,7 +100,7 @@ func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool, 
 }
 
 // Turns implements Cluster.
-func (o *ownRecords) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error) {
+func (o *ownRecords) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error) {
 	var ended []string
 	for _, result := range r.Results {
 		if result.Outcome != canary.OutcomeRunning {
@@ -109,7 +109,7 @@ func (o *ownRecords) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, e
 	}
 	if ended != nil {
 		if _, err := o.Deployments(ctx, inventory.CompressHostlist(ended), false, inventory.Aim{}); err != nil {
-			return api.Turns{}, err
+			return canary.Turns{}, err
 		}
 	}
 	o.mu.Lock()

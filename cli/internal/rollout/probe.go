@@ -18,7 +18,7 @@ import (
 type access struct {
 	reach    nodesync.Reach
 	hasLogin bool
-	survey   api.Survey
+	survey   nodesync.Survey
 	stranger error // the login has reached another machine
 
 	state    string
@@ -48,8 +48,8 @@ func (r *rollout) probe(ctx context.Context, nodes []*node) {
 		}
 		n.access = access{state: s.State, reported: s.Reported}
 		switch {
-		case s.State == api.NodeOff, nodestate.NeedsHead(s):
-		case s.State != api.NodeNew:
+		case s.State == nodestate.Off, nodestate.NeedsHead(s):
+		case s.State != nodestate.New:
 			all.Go(func() { n.access = r.tryAccess(ctx, n) })
 		case r.Force: // a node is also new after a change of its MAC address, while the earlier machine may run
 			all.Go(func() { n.access.stranger = r.tryAccess(ctx, n).stranger })
@@ -86,7 +86,7 @@ func (r *rollout) newPeers() *peers { return &peers{r.cluster, map[string]bool{}
 // answer reports whether the SSH server of one of the peers answers.
 func (p *peers) answer(ctx context.Context, list []canary.GroupPeer) bool {
 	return anyPeer(list, p.answers, func(peer canary.GroupPeer) bool {
-		d := api.Deployment{State: api.NodeState{Name: peer.Name}, Address: peer.Address}
+		d := api.Deployment{State: nodestate.NodeState{Name: peer.Name}, Address: peer.Address}
 		return p.cluster.Reach(ctx, d) == nodesync.Answers
 	})
 }

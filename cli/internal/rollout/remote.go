@@ -13,6 +13,8 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/install/microcode"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
@@ -61,14 +63,14 @@ func (r *Remote) Deployments(ctx context.Context, nodes string, kexec bool, aim 
 }
 
 // States implements Cluster.
-func (r *Remote) States(ctx context.Context, nodes string) ([]api.NodeState, error) {
-	return fresh(*r.Head, func(c *api.Client) ([]api.NodeState, error) { return c.States(ctx, nodes) })
+func (r *Remote) States(ctx context.Context, nodes string) ([]nodestate.NodeState, error) {
+	return fresh(*r.Head, func(c *api.Client) ([]nodestate.NodeState, error) { return c.States(ctx, nodes) })
 }
 
 // Turns implements Cluster. The request gets two seconds after an interruption, because the rollout has to give granted turns back.
-func (r *Remote) Turns(ctx context.Context, request api.TurnRequest) (api.Turns, error) {
+func (r *Remote) Turns(ctx context.Context, request canary.TurnRequest) (canary.Turns, error) {
 	if err := ctx.Err(); err != nil {
-		return api.Turns{}, err
+		return canary.Turns{}, err
 	}
 	own, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -118,11 +120,11 @@ func (r *Remote) Reach(ctx context.Context, d api.Deployment) nodesync.Reach {
 }
 
 // LogIn implements Cluster. It also tells the heads about missing cards, so that other administrators see them.
-func (r *Remote) LogIn(ctx context.Context, d api.Deployment) (api.Survey, error) {
+func (r *Remote) LogIn(ctx context.Context, d api.Deployment) (nodesync.Survey, error) {
 	defer r.slot()()
 	login, err := r.Login()
 	if err != nil {
-		return api.Survey{}, err
+		return nodesync.Survey{}, err
 	}
 	survey, err := login.Try(ctx, setupOf(d), r.Port)
 	if errors.Is(err, nodesync.ErrKeysRefused) { // its advice is for a sync
@@ -131,7 +133,7 @@ func (r *Remote) LogIn(ctx context.Context, d api.Deployment) (api.Survey, error
 	if survey.IsFinal() && !r.Head.DryRun {
 		ctx, cancel := context.WithTimeout(ctx, recordTimeout)
 		defer cancel()
-		_ = r.Head.RecordSurveys(ctx, []api.Survey{survey}) // the next login tries again
+		_ = r.Head.RecordSurveys(ctx, []nodesync.Survey{survey}) // the next login tries again
 	}
 	return survey, err
 }

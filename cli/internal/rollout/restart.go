@@ -94,8 +94,8 @@ func (t *turn) afterKexec(ctx context.Context, failed error) error {
 	}
 	t.record.NoKexec = failed.Error()
 	if t.Canary { // the command may be killed during the second boot
-		request := api.TurnRequest{Rollout: t.rollout, Check: t.checkDigest(), Aim: t.aim, Results: []api.TurnResult{t.result(canary.OutcomeRunning)}}
-		if _, err := patiently(ctx, func(string) {}, func() (api.Turns, error) { return t.cluster.Turns(ctx, request) }); err != nil {
+		request := canary.TurnRequest{Rollout: t.rollout, Check: t.checkDigest(), Aim: t.aim, Results: []canary.TurnResult{t.result(canary.OutcomeRunning)}}
+		if _, err := patiently(ctx, func(string) {}, func() (canary.Turns, error) { return t.cluster.Turns(ctx, request) }); err != nil {
 			return failed
 		}
 	}

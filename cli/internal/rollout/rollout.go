@@ -18,6 +18,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/maintenance"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
@@ -67,9 +68,9 @@ func (r Rejection) Error() string { return string(r) }
 type Cluster interface {
 	Deployments(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]api.Deployment, error)
 	// States fails if the answer may be stale.
-	States(ctx context.Context, nodes string) ([]api.NodeState, error)
+	States(ctx context.Context, nodes string) ([]nodestate.NodeState, error)
 	// Turns records results, and asks which nodes may restart.
-	Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error)
+	Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error)
 	// Busy returns the nodes on which a rollout works.
 	Busy(ctx context.Context, nodes string) ([]string, error)
 	// Power executes an operation of lpower, and returns the power state.
@@ -82,7 +83,7 @@ type Cluster interface {
 	// Reach connects to the SSH server of the node.
 	Reach(ctx context.Context, d api.Deployment) nodesync.Reach
 	// LogIn logs in as root, and compares the interfaces of the node with the configured ones.
-	LogIn(ctx context.Context, d api.Deployment) (api.Survey, error)
+	LogIn(ctx context.Context, d api.Deployment) (nodesync.Survey, error)
 	// Keys returns a digest of the public SSH keys for LogIn, or "".
 	Keys() string
 	Check(ctx context.Context, d api.Deployment, command string) error
@@ -181,7 +182,7 @@ func (r *rollout) begin(ctx context.Context, selection string) error {
 	}
 	r.warn(all)
 	if r.Overrule && !r.DryRun {
-		_, err = r.ask(ctx, api.TurnRequest{Overrule: names(r.nodes)})
+		_, err = r.ask(ctx, canary.TurnRequest{Overrule: names(r.nodes)})
 	}
 	return err
 }
@@ -235,7 +236,7 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 		return r.plan(ctx, open)
 	}
 	if batch == nil && open != nil {
-		answer, err := r.ask(ctx, api.TurnRequest{Wishes: r.wishes(ctx, open)})
+		answer, err := r.ask(ctx, canary.TurnRequest{Wishes: r.wishes(ctx, open)})
 		if err != nil {
 			return "", err
 		}

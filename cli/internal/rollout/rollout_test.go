@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
@@ -43,7 +45,7 @@ type site struct {
 func newSite(nodes int) *site {
 	s := &site{faults: map[string]string{}, begin: time.Now()}
 	for i := range nodes {
-		state := api.NodeState{Name: fmt.Sprint("n", i+1), State: api.NodeUp, Up: true, Stage: inventory.StageSuccess, Version: "old", Reported: s.begin.Add(-time.Hour)}
+		state := nodestate.NodeState{Name: fmt.Sprint("n", i+1), State: nodestate.Up, Up: true, Stage: plan.StageSuccess, Version: "old", Reported: s.begin.Add(-time.Hour)}
 		s.machines = append(s.machines, &machine{Deployment: api.Deployment{State: state, BMC: true}})
 	}
 	s.want("new")
@@ -58,20 +60,20 @@ func (s *site) want(version string) {
 	}
 }
 
-func (m *machine) state() api.NodeState {
+func (m *machine) state() nodestate.NodeState {
 	s, age := m.State, time.Since(m.booted)
 	if !m.booted.IsZero() {
-		s = api.NodeState{Name: s.Name, State: api.NodeBooting, Stage: inventory.StageRequest, Reported: m.booted, Version: m.version}
+		s = nodestate.NodeState{Name: s.Name, State: nodestate.Booting, Stage: inventory.StageRequest, Reported: m.booted, Version: m.version}
 		switch {
 		case m.fault == "kernel" && age > 5*time.Minute:
-			s.State, s.Reason = api.NodeStalled, "no report for 5 min"
+			s.State, s.Reason = nodestate.Stalled, "no report for 5 min"
 		case m.fault == "script" || m.fault == "network" && age < canary.TroubleTime/2:
-			s.State, s.Stage, s.Reason = api.NodeFailed, "install.postscript", "exit status 6"
+			s.State, s.Stage, s.Reason = nodestate.Failed, "install.postscript", "exit status 6"
 		case m.fault == "kernel" || age < installTime:
 		case m.fault == "init" || m.noPings || age < installTime+startTime:
-			s.State, s.Stage = api.NodeBooted, inventory.StageSuccess
+			s.State, s.Stage = nodestate.Booted, plan.StageSuccess
 		default:
-			s.State, s.Stage, s.Up = api.NodeUp, inventory.StageSuccess, true
+			s.State, s.Stage, s.Up = nodestate.Up, plan.StageSuccess, true
 		}
 	}
 	if s.Outdated = s.Version != m.Wanted; s.Outdated {
@@ -100,7 +102,7 @@ func (s *site) Deployments(_ context.Context, nodes string, _ bool, _ inventory.
 	return all, nil
 }
 
-func (s *site) States(ctx context.Context, nodes string) (states []api.NodeState, _ error) {
+func (s *site) States(ctx context.Context, nodes string) (states []nodestate.NodeState, _ error) {
 	all, err := s.Deployments(ctx, nodes, false, inventory.Aim{})
 	for _, d := range all {
 		states = append(states, d.State)
@@ -109,8 +111,8 @@ func (s *site) States(ctx context.Context, nodes string) (states []api.NodeState
 }
 
 // Turns is missing, as on the heads of release 0b8a2b7.
-func (s *site) Turns(context.Context, api.TurnRequest) (api.Turns, error) {
-	return api.Turns{}, inventory.ErrNotFound
+func (s *site) Turns(context.Context, canary.TurnRequest) (canary.Turns, error) {
+	return canary.Turns{}, inventory.ErrNotFound
 }
 
 func (s *site) Busy(context.Context, string) ([]string, error) { return nil, inventory.ErrNotFound }
@@ -168,8 +170,8 @@ func (s *site) Reach(_ context.Context, d api.Deployment) (reach nodesync.Reach)
 	return reach
 }
 
-func (s *site) LogIn(_ context.Context, d api.Deployment) (api.Survey, error) {
-	return api.Survey{}, s.on(d.State.Name, func(m *machine) error {
+func (s *site) LogIn(_ context.Context, d api.Deployment) (nodesync.Survey, error) {
+	return nodesync.Survey{}, s.on(d.State.Name, func(m *machine) error {
 		if m.replaced {
 			return nodesync.ErrOtherMachine
 		}
@@ -241,7 +243,7 @@ var scenarios = []scenario{
 	}, "0 n1 reset", "failed (not back within 15m0s: no head has seen a new boot) pending pending pending; the canary n1 has failed"},
 	{"a boot that has not begun, without a BMC", func(s *site, o *Options) {
 		m := s.machines[0]
-		o.Batch, m.BMC, m.State.State, m.State.Stage = 0, false, api.NodeBooting, ""
+		o.Batch, m.BMC, m.State.State, m.State.Stage = 0, false, nodestate.Booting, ""
 	}, "15 n1 reboot, 16 n2 reset, 16 n3 reset, 16 n4 reset", allDone},
 	{"many missed canaries", func(s *site, _ *Options) {
 		s.machines = newSite(maxMissed + 1).machines
@@ -264,7 +266,7 @@ var scenarios = []scenario{
 		s.machines[0].off, s.machines[1].LocalBoot, s.machines[2].Service, s.machines[3].State.Version = true, true, true, "new"
 	}, "", "skipped skipped skipped current"},
 	{"installed nodes without pings", func(s *site, _ *Options) {
-		for i, state := range []string{api.NodeBooted, api.NodeStalled, api.NodeBooted, api.NodeDown} {
+		for i, state := range []string{nodestate.Booted, nodestate.Stalled, nodestate.Booted, nodestate.Down} {
 			s.machines[i].State.State, s.machines[i].State.Up, s.machines[i].State.Version = state, false, "new"
 		}
 		s.machines[2].off = true
@@ -273,7 +275,7 @@ var scenarios = []scenario{
 		s.want("old")
 		m := s.machines[0]
 		m.Reinstall = true
-		m.State.State = api.NodeBooted
+		m.State.State = nodestate.Booted
 		m.State.Up = false
 	}, "0 n1 reset", "redeployed current current current"},
 	{"no kexec after a canary could not begin it", func(s *site, o *Options) {
@@ -305,7 +307,7 @@ var scenarios = []scenario{
 	}, "1 n1 reset, 2 n3 reset, 2 n4 reset", "redeployed current redeployed redeployed"},
 	{"a current node without pings fails the check", func(s *site, o *Options) {
 		m := s.machines[1]
-		o.Check, m.State.Version, m.State.State, m.State.Up, m.fault = "gpu", "new", api.NodeBooted, false, "check"
+		o.Check, m.State.Version, m.State.State, m.State.Up, m.fault = "gpu", "new", nodestate.Booted, false, "check"
 	}, "", "pending failed (not restarted, because it has its target version: the check has failed: no GPU) pending pending; the current node n2 has failed"},
 	{"a dry run checks nothing", func(s *site, o *Options) {
 		o.DryRun, o.Check, s.machines[1].State.Version, s.machines[1].fault = true, "gpu", "new", "check"
@@ -361,7 +363,7 @@ func TestScenarios(t *testing.T) {
 func TestForceSparesTheEarlierMachineOfANewNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, o := newSite(1), defaults
-		s.machines[0].State = api.NodeState{Name: "n1", State: api.NodeNew}
+		s.machines[0].State = nodestate.NodeState{Name: "n1", State: nodestate.New}
 		s.machines[0].replaced = true
 		o.Force = true
 		report, _ := Run(t.Context(), s, "all", o, func(line string) { t.Log(line) }) // the report has the error

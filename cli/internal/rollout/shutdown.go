@@ -24,7 +24,7 @@ func (o Options) wantsClean(d api.Deployment) bool {
 // shutsDown reports whether the restart of a node through its firmware begins with a shutdown. A node that is off, hangs or
 // installs has no system that could obey.
 func (o Options) shutsDown(d api.Deployment, a access) bool {
-	mayBlockPings := d.State.State == api.NodeBooted
+	mayBlockPings := d.State.State == nodestate.Booted
 	mayObey := d.State.Up || mayBlockPings || a.reach != nodesync.Silent
 	return mayObey && o.wantsClean(d)
 }

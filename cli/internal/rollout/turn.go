@@ -58,7 +58,7 @@ type turn struct {
 	isSelected func(node string) bool
 	seen       <-chan observation
 	tell       func(note string)
-	report     func(api.TurnResult) // sends a result before the end of the turn
+	report     func(canary.TurnResult) // sends a result before the end of the turn
 
 	node    api.Deployment // State is the last observation
 	action  action
@@ -66,20 +66,20 @@ type turn struct {
 	health  nodestate.Health // what the node needs for its return
 	before  access
 
-	record      api.TurnResult // for the heads; without an Outcome, they get nothing
-	lack        *failure       // from the last test
-	survey      api.Survey     // from the last test
-	mustRestart bool           // in a further turn
+	record      canary.TurnResult // for the heads; without an Outcome, they get nothing
+	lack        *failure          // from the last test
+	survey      nodesync.Survey   // from the last test
+	mustRestart bool              // in a further turn
 }
 
 func (r *rollout) newTurn(n *node, seen <-chan observation, events chan<- event) *turn {
 	t := &turn{
 		Options: r.Options, Result: n.Result, rollout: r.id, aim: r.aim, cluster: r.cluster, seen: seen,
-		node: n.api, action: n.action, granted: n.turn, health: n.turn.Health, before: n.access, record: api.TurnResult{Node: n.Node},
+		node: n.api, action: n.action, granted: n.turn, health: n.turn.Health, before: n.access, record: canary.TurnResult{Node: n.Node},
 	}
 	t.isSelected = func(name string) bool { return r.byName[name] != nil }
 	t.tell = func(note string) { events <- event{node: n, note: note} }
-	t.report = func(result api.TurnResult) { events <- event{node: n, result: &result} }
+	t.report = func(result canary.TurnResult) { events <- event{node: n, result: &result} }
 	if n.action != test {
 		t.health.Login = t.health.Login || n.access.hasLogin // older heads do not know logins
 	}
@@ -118,7 +118,7 @@ func (t *turn) failedTest() string {
 }
 
 // result returns the record for the heads with an outcome, and with the test that the node has not passed.
-func (t *turn) result(outcome string) api.TurnResult {
+func (t *turn) result(outcome string) canary.TurnResult {
 	r := t.record
 	r.Outcome = outcome
 	r.ByCheck = t.failedTest() == testCheck
@@ -129,7 +129,7 @@ func (t *turn) result(outcome string) api.TurnResult {
 }
 
 // succeed sets the result of a node that has returned.
-func (t *turn) succeed(first api.NodeState) {
+func (t *turn) succeed(first nodestate.NodeState) {
 	now := t.node.State
 	t.record.Outcome = canary.OutcomeHealthy
 	if t.Method == "" {
@@ -179,9 +179,9 @@ func (t *turn) hasOtherVersion() bool {
 }
 
 // afterWait returns the state of a healthy node whose boot began before the turn.
-func (t *turn) afterWait(first api.NodeState) string {
+func (t *turn) afterWait(first nodestate.NodeState) string {
 	now := t.node.State
-	wasBooting := first.State == api.NodeBooting
+	wasBooting := first.State == nodestate.Booting
 	replacesRestart := t.node.Standing.Exact && !now.Reported.Equal(first.Reported)
 	switch {
 	case t.node.LocalBoot && wasBooting:
@@ -200,7 +200,7 @@ func (t *turn) afterWait(first api.NodeState) string {
 }
 
 // fail sets the result of a node that has not returned.
-func (t *turn) fail(ctx context.Context, err error, first api.NodeState) {
+func (t *turn) fail(ctx context.Context, err error, first nodestate.NodeState) {
 	t.record.Outcome = canary.OutcomeUntouched
 	if t.Method != "" || t.node.Standing.State().IsOpen() {
 		t.record = t.result(canary.OutcomeInterrupted)

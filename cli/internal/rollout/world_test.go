@@ -21,6 +21,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
@@ -552,7 +553,7 @@ func (w *world) boot(h *host, method string) {
 	})
 	at(6, func() { record(report(1, "install.request")) })
 	at(15, func() {
-		s := report(2, inventory.StageSuccess)
+		s := report(2, plan.StageSuccess)
 		if h.has("script") {
 			s.Stage = "install.postscript"
 			s.Failed = true
@@ -616,7 +617,7 @@ func (p *process) answer() (err error) {
 	return err
 }
 
-func (p *process) States(_ context.Context, nodes string) (all []api.NodeState, _ error) {
+func (p *process) States(_ context.Context, nodes string) (all []nodestate.NodeState, _ error) {
 	if err := p.reach(); err != nil {
 		return nil, err
 	}
@@ -643,9 +644,9 @@ func (p *process) Deployments(ctx context.Context, nodes string, _ bool, aim inv
 	return all, err
 }
 
-func (p *process) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error) {
+func (p *process) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error) {
 	if err := p.reach(); err != nil {
-		return api.Turns{}, err
+		return canary.Turns{}, err
 	}
 	owners := map[string]string{}
 	for _, result := range r.Results {
@@ -675,7 +676,7 @@ func (p *process) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, erro
 		}
 	})
 	if err := cmp.Or(err, p.answer()); err != nil {
-		return api.Turns{}, err
+		return canary.Turns{}, err
 	}
 	return answer, nil
 }
@@ -782,7 +783,7 @@ func (p *process) Reach(ctx context.Context, d api.Deployment) (reach nodesync.R
 	return reach
 }
 
-func (p *process) LogIn(ctx context.Context, d api.Deployment) (survey api.Survey, err error) {
+func (p *process) LogIn(ctx context.Context, d api.Deployment) (survey nodesync.Survey, err error) {
 	p.locked(func() {
 		switch h := p.host(d.State.Name); {
 		case ctx.Err() != nil, !h.hasSSH():
@@ -790,9 +791,9 @@ func (p *process) LogIn(ctx context.Context, d api.Deployment) (survey api.Surve
 		case h.has("login"):
 			err = errors.New("permission denied")
 		case h.has("card"):
-			survey = api.Survey{Node: d.State.Name, Cards: []string{"eno1"}, Missing: []string{"ib0"}, Absent: []string{"ib0"}}
+			survey = nodesync.Survey{Node: d.State.Name, Cards: []string{"eno1"}, Missing: []string{"ib0"}, Absent: []string{"ib0"}}
 		default:
-			survey = api.Survey{Node: d.State.Name, Cards: []string{"eno1", "ib0"}, Present: []string{"ib0"}}
+			survey = nodesync.Survey{Node: d.State.Name, Cards: []string{"eno1", "ib0"}, Present: []string{"ib0"}}
 		}
 	})
 	return survey, err

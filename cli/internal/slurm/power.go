@@ -10,6 +10,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/internal/node/maintenance"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -22,7 +23,7 @@ const (
 
 // Head is the part of [api.Client] that power saving needs.
 type Head interface {
-	States(ctx context.Context, names string) ([]api.NodeState, error)
+	States(ctx context.Context, names string) ([]nodestate.NodeState, error)
 	Power(ctx context.Context, nodes string, r api.PowerRequest, progress func(api.JobEvent)) error
 }
 

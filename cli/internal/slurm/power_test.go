@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -19,9 +20,9 @@ type rack struct {
 	log      string
 }
 
-func (r *rack) States(context.Context, string) (all []api.NodeState, _ error) {
+func (r *rack) States(context.Context, string) (all []nodestate.NodeState, _ error) {
 	for name := range r.commands {
-		all = append(all, api.NodeState{Name: name, Maintenance: map[string]string{"repair": "ticket 4712"}[name]})
+		all = append(all, nodestate.NodeState{Name: name, Maintenance: map[string]string{"repair": "ticket 4712"}[name]})
 	}
 	return all, nil
 }

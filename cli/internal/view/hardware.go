@@ -10,7 +10,7 @@ import (
 )
 
 // HardwareText returns the output of luna node hardware. Each difference is one line, for grep.
-func HardwareText(groups []api.GroupHardware) string {
+func HardwareText(groups []hardware.GroupHardware) string {
 	var blocks []string
 	for _, g := range groups {
 		lines := []string{fmt.Sprintf("group %s, reports of %s", g.Group, nodesText(g.Reported))}

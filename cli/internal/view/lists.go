@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -90,8 +91,8 @@ var OtherDevList = List([]string{"Name", "MAC", "Addresses"}, func(d api.OtherDe
 // Node is a node with its present state. Its JSON has the keys of the API, and the key state.
 type Node struct {
 	api.Node
-	State   string        `json:"state,omitempty"` // empty with heads that know no states
-	Details api.NodeState `json:"-"`
+	State   string              `json:"state,omitempty"` // empty with heads that know no states
+	Details nodestate.NodeState `json:"-"`
 }
 
 var nodeHeader = []string{"Name", "State", "Group", "Osimage", "Address", "MAC"}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -47,7 +48,7 @@ func NodeSettings(n Node, now time.Time) *Table {
 	return t
 }
 
-func stateText(state api.NodeState, now time.Time) string {
+func stateText(state nodestate.NodeState, now time.Time) string {
 	text := state.State
 	if !state.Since.IsZero() {
 		text += " for " + sinceText(state, now)
@@ -59,7 +60,7 @@ func stateText(state api.NodeState, now time.Time) string {
 }
 
 // Node prints the screen of luna node show for a single node.
-func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
+func (s *Screen) Node(n api.Node, state nodestate.NodeState, now time.Time) {
 	s.line("%s: %s", n.Name, stateText(state, now))
 	s.line("")
 	t := NodeSettings(Node{Node: n, Details: state}, now)
@@ -82,7 +83,7 @@ func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
 }
 
 // imageText returns the version of a node, as it follows the name of the osimage. A node with localboot keeps the version of its installation.
-func imageText(n api.Node, state api.NodeState) string {
+func imageText(n api.Node, state nodestate.NodeState) string {
 	switch {
 	case n.Restored:
 		return ", the version is unknown since the restore of a backup"
@@ -124,14 +125,14 @@ func disksText(d api.NodeDisks) string {
 func initrdText(i *api.Initrd) string { return i.Kind + ": " + i.Reason }
 
 // commandsFor returns commands for a node in a state. A restart can erase a disk, so only luna why proposes it, with a warning.
-func commandsFor(n api.Node, state api.NodeState) []string {
+func commandsFor(n api.Node, state nodestate.NodeState) []string {
 	events := "luna events " + n.Name
 	switch state.State {
-	case api.NodeUp, api.NodeBooting, api.NodeBooted:
+	case nodestate.Up, nodestate.Booting, nodestate.Booted:
 		return []string{events}
-	case api.NodeNew:
+	case nodestate.New:
 		return []string{"luna node list --unknown", fmt.Sprintf("lpower %s status", n.Name), events}
-	case api.NodeOff, api.NodeDown, api.NodeService:
+	case nodestate.Off, nodestate.Down, nodestate.Service:
 		return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("lpower %s status", n.Name), events}
 	}
 	return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("luna node console %s", n.Name), events}
@@ -148,7 +149,7 @@ func (s *Screen) boots(boots []inventory.Boot) {
 	start, versions := []string{"start"}, []string{"image version"}
 	for _, b := range shown {
 		start = append(start, b.Start.Local().Format(time.DateTime))
-		versions = append(versions, versionText(b.Version, api.NodeState{}))
+		versions = append(versions, versionText(b.Version, nodestate.NodeState{}))
 	}
 	s.line("")
 	s.row(widths, []string{"", "last boot", "previous boot"}[:len(shown)+1]...)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/text/plural"
 )
 
@@ -76,7 +77,7 @@ func duration(d time.Duration) string {
 }
 
 // sinceText returns how long a node has had its state, or "".
-func sinceText(s api.NodeState, now time.Time) string {
+func sinceText(s nodestate.NodeState, now time.Time) string {
 	if s.Since.IsZero() {
 		return ""
 	}
@@ -101,7 +102,7 @@ func totalText(c api.NodeCounts) string {
 
 func nodesText(n int) string { return plural.Count(n, "node", "nodes") }
 
-func countStates(states []api.NodeState) api.NodeCounts {
+func countStates(states []nodestate.NodeState) api.NodeCounts {
 	c := api.NodeCounts{Total: len(states)}
 	for _, s := range states {
 		if n := c.Counter(api.CountsAs(s)); n != nil { // nil: a newer head
@@ -113,13 +114,13 @@ func countStates(states []api.NodeState) api.NodeCounts {
 
 // stateGroup has the nodes with the same state and the same reason.
 type stateGroup struct {
-	api.NodeState // of the first node, with the earliest Since
-	names         []string
-	least, most   float64 // progress of the downloads in percent
+	nodestate.NodeState // of the first node, with the earliest Since
+	names               []string
+	least, most         float64 // progress of the downloads in percent
 }
 
-// groupStates returns the groups in the order of api.NodeStates. Within a state, the largest group is the first.
-func groupStates(states []api.NodeState) []*stateGroup {
+// groupStates returns the groups in the order of nodestate.All. Within a state, the largest group is the first.
+func groupStates(states []nodestate.NodeState) []*stateGroup {
 	var groups []*stateGroup
 	byKey := map[[5]string]*stateGroup{}
 	for _, s := range states {
@@ -129,9 +130,9 @@ func groupStates(states []api.NodeState) []*stateGroup {
 			key = [5]string{s.State, s.Reason}
 		}
 		switch s.State {
-		case api.NodeUp, api.NodeBooted:
+		case nodestate.Up, nodestate.Booted:
 			key[2] = s.Version + s.Wanted + s.Settings
-		case api.NodeFailed, api.NodeStalled, api.NodeBooting:
+		case nodestate.Failed, nodestate.Stalled, nodestate.Booting:
 			key[3] = s.Stage
 		}
 		g := byKey[key]
@@ -159,11 +160,11 @@ func compareStates(a, b string) int {
 func (g *stateGroup) text() string {
 	var list []string
 	switch g.State {
-	case api.NodeUp, api.NodeBooted:
+	case nodestate.Up, nodestate.Booted:
 		if text := versionText(g.Version, g.NodeState); text != "" {
 			list = append(list, "image version "+usualWords.Replace(text))
 		}
-	case api.NodeFailed, api.NodeStalled, api.NodeBooting:
+	case nodestate.Failed, nodestate.Stalled, nodestate.Booting:
 		stage := g.Stage
 		switch least, most := fmt.Sprintf("%.0f", g.least), fmt.Sprintf("%.0f", g.most); {
 		case g.most == 0:
@@ -188,7 +189,7 @@ func (g *stateGroup) text() string {
 
 // versionText returns the first characters of the ID of an image version, and of the wanted version of an outdated node.
 // For a node with its wanted version, it adds what the settings need.
-func versionText(id string, state api.NodeState) string {
+func versionText(id string, state nodestate.NodeState) string {
 	switch {
 	case id == "" && state.Settings == api.SettingsUnknown:
 		return "unknown"
@@ -241,7 +242,7 @@ func shorten(text string, room int) string {
 }
 
 // NodeStates prints the screen of luna node status.
-func (s *Screen) NodeStates(states []api.NodeState, now time.Time) {
+func (s *Screen) NodeStates(states []nodestate.NodeState, now time.Time) {
 	groups := groupStates(states)
 	s.line("%s", totalText(countStates(states)))
 	if len(groups) == 0 {
@@ -252,7 +253,7 @@ func (s *Screen) NodeStates(states []api.NodeState, now time.Time) {
 	s.line("")
 	s.line("Only some states: luna node status failed,stalled")
 	s.line("One row per node: luna node list")
-	if first := groups[0]; compareStates(first.State, api.NodeDown) <= 0 {
+	if first := groups[0]; compareStates(first.State, nodestate.Down) <= 0 {
 		s.line("Details:          luna node show %s", first.names[0])
 	}
 }

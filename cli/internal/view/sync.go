@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
 
 // SyncText returns the results of a sync. Nodes with the same result share an entry.
-func SyncText(results []api.SyncResult, dryRun bool) string {
+func SyncText(results []nodesync.SyncResult, dryRun bool) string {
 	var texts []string
 	nodes := map[string][]string{}
 	for _, r := range results {
@@ -27,7 +27,7 @@ func SyncText(results []api.SyncResult, dryRun bool) string {
 	return b.String()
 }
 
-func syncResult(r api.SyncResult, dryRun bool) string {
+func syncResult(r nodesync.SyncResult, dryRun bool) string {
 	var b strings.Builder
 	line := func(indent int, text, detail string) {
 		if detail != "" {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/internal/formats/backup"
 	"github.com/clustervision/luna/internal/formats/e94f7f4"
 	"github.com/clustervision/luna/inventory"
@@ -25,7 +26,7 @@ import (
 // restored returns a head with the sample backup and the packed image.
 func restored(t *testing.T) *agenttest.Head {
 	t.Helper()
-	h := agenttest.Start(t, "h1", func(c *agent.Config) { untar(t, "data.tar.gz", c.DataDir, "./artifacts") })
+	h := agenttest.Start(t, "h1", func(c *config.Config) { untar(t, "data.tar.gz", c.DataDir, "./artifacts") })
 	reply, err := h.Restore(t.Context(), sample(t, "luna.backup"))
 	must(t, err)
 	if slices.Contains(reply.Missing, "compute") {
@@ -146,7 +147,7 @@ func listing(t *testing.T, dir string) (all []string) {
 
 func TestDataDirectoryIsUntouched(t *testing.T) {
 	for _, name := range []string{"data.tar.gz", "data-with-snapshot.tar.gz"} {
-		c := agent.Defaults()
+		c := config.Defaults()
 		c.Name, c.DataDir, c.Socket, c.Logger = "h1", t.TempDir(), filepath.Join(t.TempDir(), "s"), agenttest.Logger(t)
 		c.Bind = netip.MustParseAddr("127.0.0.1")
 		untar(t, name, c.DataDir)

@@ -133,7 +133,7 @@ func Version(n *inventory.Node, s *inventory.Status) string {
 func Installed(s *inventory.Status) string {
 	for _, b := range slices.Backward(s.Boots) {
 		switch {
-		case Reached(b, inventory.StageSuccess), b.Version != "" && Reached(b, inventory.StageUp):
+		case Reached(b, plan.StageSuccess), b.Version != "" && Reached(b, inventory.StageUp):
 			return b.Version
 		case Reached(b, plan.StagePartScript), isForeignInstallation(b):
 			return ""

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -30,7 +31,7 @@ func TestLatePing(t *testing.T) {
 	for answered, isOrdered := range map[int64]bool{9: true, 11: true, 60: false} {
 		var s inventory.Status
 		for _, report := range []inventory.Status{
-			{Stage: inventory.StageSuccess, Time: at(1)}, {SwitchedOn: at(10)}, {Up: true, UpSince: at(answered)}, {Stage: inventory.StageAddress, Time: at(90)},
+			{Stage: plan.StageSuccess, Time: at(1)}, {SwitchedOn: at(10)}, {Up: true, UpSince: at(answered)}, {Stage: inventory.StageAddress, Time: at(90)},
 		} {
 			s = RecordInAnyOrder(&inventory.Node{}, s, report)
 		}

@@ -17,7 +17,7 @@ const stopTime = 10 * time.Second
 // milestones are the stages that show how far a boot has come.
 var milestones = []string{
 	inventory.StageAddress, inventory.StageRequest, plan.StageRequest, plan.StagePartScript, plan.StageDownload,
-	inventory.StageSuccess, inventory.StageUp, inventory.StageDown,
+	plan.StageSuccess, inventory.StageUp, inventory.StageDown,
 }
 
 // Record returns the status of a node after a report.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -122,7 +123,7 @@ func RanWell(inv *inventory.Inventory, n *inventory.Node) string {
 	}
 	for i, b := range slices.Backward(s.Boots) {
 		up, cameUp := b.At(inventory.StageUp)
-		hasReturned := b.Last() == inventory.StageSuccess && a.Healthy.After(End(b)) // before the first ping
+		hasReturned := b.Last() == plan.StageSuccess && a.Healthy.After(End(b)) // before the first ping
 		if !cameUp && !hasReturned {
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/reach"
@@ -153,7 +154,7 @@ func (l *Ledger) evidenceFor(a inventory.Attempt, f Facts, r TurnRequest, result
 	ranItWell := keepsVersion && a.WasWell && !failsNewTest
 
 	// Answers to pings show that other nodes get through their installation. They do not show that these nodes pass a test.
-	pingsCount := f.State.Stage != inventory.StageSuccess
+	pingsCount := f.State.Stage != plan.StageSuccess
 	others := l.survey(system.Version, f.Group)
 	e.worksInGroup = ranItWell || passes(l.trial(system)) || result.GoodPeer != "" || (pingsCount && others.inGroup > 0)
 	e.worksElsewhere = hasPassedAnywhere || (pingsCount && others.elsewhere > 0)

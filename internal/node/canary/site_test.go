@@ -137,7 +137,7 @@ func (s *site) load(name string) (version string) {
 func (s *site) boot(name string) {
 	version := s.load(name)
 	finished := s.machine.View().FinishedBoots(s.node(name).ID) + 1
-	status := inventory.Status{Stage: inventory.StageSuccess, Time: s.now, Version: version, FinishedBoots: finished}
+	status := inventory.Status{Stage: plan.StageSuccess, Time: s.now, Version: version, FinishedBoots: finished}
 	if g, _ := s.machine.View().GroupByID(s.node(name).Group); g.Root != nil && *g.Root == plan.RootDisk {
 		status.Disks = inventory.DiskStatus{Bootable: true, MAC: s.node(name).MAC}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
@@ -97,7 +98,7 @@ func (l *Loops) hasEnded(loop []inventory.Boot) bool {
 		return false
 	}
 	runTime := func(b inventory.Boot, end time.Time) time.Duration {
-		if at, ok := b.At(inventory.StageSuccess); ok {
+		if at, ok := b.At(plan.StageSuccess); ok {
 			return end.Sub(at)
 		}
 		return 0

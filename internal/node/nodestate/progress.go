@@ -5,18 +5,19 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
 // NeedsHead reports whether a node is between its start and the end of its installation.
 func NeedsHead(s NodeState) bool {
-	isInstalled := s.Up || s.Stage == inventory.StageSuccess // a looping node is up between its boots
+	isInstalled := s.Up || s.Stage == plan.StageSuccess // a looping node is up between its boots
 	return s.State == Booting || s.State == Looping && !isInstalled
 }
 
 // MayRun reports whether the operating system of a node may run, and so may have jobs. A firewall may block the pings.
 func MayRun(s NodeState) bool {
-	return s.Up || s.State == Booted || s.State == Stalled && s.Stage == inventory.StageSuccess
+	return s.Up || s.State == Booted || s.State == Stalled && s.Stage == plan.StageSuccess
 }
 
 // Runs is like MayRun, but needs no Review: the node has started its operating system, and has not stopped since.
@@ -62,7 +63,7 @@ func PhaseOf(s NodeState, reported time.Time, isLocal bool) (Phase, string) {
 		return NoBoot, "no head has seen a new boot"
 	case s.State == Failed || s.State == Looping:
 		return Troubled, trouble
-	case s.Stage == inventory.StageSuccess, s.State == Up, isLocal && s.State != Booting:
+	case s.Stage == plan.StageSuccess, s.State == Up, isLocal && s.State != Booting:
 		return Installed, "installed"
 	case s.State == Stalled && s.Stage == inventory.StageRequest:
 		return NoInstaller, trouble

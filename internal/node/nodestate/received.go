@@ -30,7 +30,7 @@ func HasSetup(b inventory.Boot) bool {
 // LastInstallation returns the last boot that has installed a system.
 func LastInstallation(boots []inventory.Boot) (inventory.Boot, bool) {
 	for _, b := range slices.Backward(boots) {
-		if boothistory.Reached(b, inventory.StageSuccess) {
+		if boothistory.Reached(b, plan.StageSuccess) {
 			return b, true
 		}
 	}

@@ -38,7 +38,7 @@ func SentTo(n *inventory.Node, s *inventory.Status) (inventory.Sent, bool) {
 		return inventory.Sent{}, false
 	}
 	for _, b := range slices.Backward(s.Boots) {
-		if boothistory.Reached(b, inventory.StageSuccess) {
+		if boothistory.Reached(b, plan.StageSuccess) {
 			return sentIn(b, s, s.FinishedBoots-1)
 		}
 		if boothistory.Reached(b, plan.StageFound) { // the disks have a system whose installation no head has recorded

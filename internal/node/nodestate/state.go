@@ -28,8 +28,11 @@ const (
 	Up      = "up"      // the operating system answers pings
 )
 
-// NodeState is the present state of a node. The type is an alias, so the public type api.NodeState needs no conversion.
-type NodeState = struct {
+// All lists the states of a node, the most urgent first.
+var All = []string{Failed, Looping, Stalled, Down, Booting, Service, Netboot, New, Off, Booted, Up}
+
+// NodeState is the present state of a node.
+type NodeState struct {
 	Name     string    `json:"name"`
 	State    string    `json:"state" enum:"failed,looping,stalled,down,booting,service,netboot,new,off,booted,up"`
 	Since    time.Time `json:"since,omitzero" doc:"start of the state"`

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/netconf"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
@@ -57,7 +58,7 @@ func interfacesOf(inv *inventory.Inventory, n *inventory.Node) *Interfaces {
 		isUsed := i.MainNetwork() != 0 || i.Params != "" || slices.ContainsFunc(g.Interfaces, buildsOnIt)
 		switch {
 		case i.Name == inventory.BootIF, i.Name == inventory.BMC, netconf.IsOptional(i.Params):
-		case link.Parent != "", link.Type == inventory.TypeBond, link.Type == inventory.TypeBridge:
+		case link.Parent != "", link.Type == plan.TypeBond, link.Type == plan.TypeBridge:
 			all.Created = append(all.Created, device)
 		case isUsed:
 			all.Cards = append(all.Cards, device)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -66,7 +67,7 @@ func TestOf(t *testing.T) {
 		{"similar option", func(s *site) { s.image.KernOpts = "keyboard.rd.x net.ifnames=0 net.ifnames=1" }, Small, "tmpfs"},
 		{"names of the kernel", func(s *site) { s.image.KernOpts = "net.ifnames=0" }, Complete, "net.ifnames=0"},
 		{"no installer", func(s *site) { s.status.Stage = inventory.StageRequest }, Complete, "has not started"},
-		{"no installer earlier", func(s *site) { s.status.Stage, s.status.CompleteInitrd = inventory.StageSuccess, "v1" }, Complete, "earlier boot"},
+		{"no installer earlier", func(s *site) { s.status.Stage, s.status.CompleteInitrd = plan.StageSuccess, "v1" }, Complete, "earlier boot"},
 		{"FIPS before a pack", func(s *site) { s.image.KernOpts, s.image.DracutModules = "fips=1", "fips" }, Refused, "without the dracut module fips"},
 		{"FIPS after a pack", func(s *site) {
 			s.image.KernOpts, s.image.DracutModules, s.version.SmallInitrd = "fips=1", "fips", inventory.Artifact{}

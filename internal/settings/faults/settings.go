@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/netconf"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -178,7 +179,7 @@ func ofInterfaces(inv *inventory.Inventory, of *inventory.Group) []fault {
 
 // checkTag finds a VLAN with the network from which the nodes boot. Without a network for BOOTIF, that is any network with DHCP.
 func (g *group) checkTag(l *link) {
-	if l.Type != inventory.TypeVLAN {
+	if l.Type != plan.TypeVLAN {
 		return
 	}
 	card, _ := g.Interface(inventory.BootIF)
@@ -193,7 +194,7 @@ func (g *group) checkTag(l *link) {
 
 func (g *group) hasUntaggedDHCP() bool {
 	return slices.ContainsFunc(g.links, func(l *link) bool {
-		isUntagged := l.Type != inventory.TypeVLAN && l.Name != inventory.BMC
+		isUntagged := l.Type != plan.TypeVLAN && l.Name != inventory.BMC
 		return isUntagged && slices.ContainsFunc(l.networks, (*inventory.Network).ServesDHCP)
 	})
 }
@@ -213,7 +214,7 @@ func (g *group) checkMTU(l *link) {
 		add("", "the MTU must be at least %d, not %d", minMTU, mtu)
 	case mtu < minMTU6 && hasIPv6:
 		add(" IPv6", "IPv6 needs an MTU of at least %d, not %d", minMTU6, mtu)
-	case l.Type == inventory.TypeInfiniBand && mtu > maxDatagram && !strings.Contains(strings.ToLower(l.Params), "connected"):
+	case l.Type == plan.TypeInfiniBand && mtu > maxDatagram && !strings.Contains(strings.ToLower(l.Params), "connected"):
 		add(" datagram", "InfiniBand in datagram mode has an MTU of at most %d, not %d: lower the MTU, or select the connected mode in the params", maxDatagram, mtu)
 	}
 	// The installer raises the MTU of a parent without a setting.
@@ -285,7 +286,7 @@ func ofRouters(inv *inventory.Inventory, _ scope) (all []fault) {
 
 // checkParams adds the entries that none of the network managers can use.
 func (g *group) checkParams(managers []string) {
-	hasPartition := slices.ContainsFunc(g.links, func(l *link) bool { return l.Type == inventory.TypeInfiniBand && l.Parent != "" })
+	hasPartition := slices.ContainsFunc(g.links, func(l *link) bool { return l.Type == plan.TypeInfiniBand && l.Parent != "" })
 	for _, l := range g.links {
 		refusals := map[int]int{}
 		for _, m := range managers {

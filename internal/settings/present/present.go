@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -49,7 +50,7 @@ func HadOtherMachine(inv *inventory.Inventory, n *inventory.Node) bool {
 	s := inv.StoredStatus(n.ID)
 	var own uint64
 	for _, b := range s.Boots {
-		if _, hasFinished := b.At(inventory.StageSuccess); hasFinished {
+		if _, hasFinished := b.At(plan.StageSuccess); hasFinished {
 			own++
 		}
 	}

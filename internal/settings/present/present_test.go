@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -49,7 +50,7 @@ func TestRecordsEndWithTheirMachine(t *testing.T) {
 func TestFactsSurviveTheFirstMAC(t *testing.T) {
 	read := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	n := &inventory.Node{ID: 1, Name: "n1", MAC: "52:54:00:00:00:01"}
-	installed := []inventory.Boot{{Start: read.Add(time.Hour), Stages: []inventory.BootStage{{Stage: inventory.StageSuccess}}}}
+	installed := []inventory.Boot{{Start: read.Add(time.Hour), Stages: []inventory.BootStage{{Stage: plan.StageSuccess}}}}
 	for _, s := range []inventory.Status{{}, {FinishedBoots: 1, Boots: installed}} {
 		s.Node, s.Machine = n.ID, uint64(read.Add(time.Second).UnixMilli())
 		tx := inventory.Empty().Begin()
