@@ -164,7 +164,6 @@ require (
 	go.opentelemetry.io/otel/metric v1.41.0 // indirect
 	go.opentelemetry.io/otel/trace v1.41.0 // indirect
 	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f // indirect
-	golang.org/x/mod v0.44.0 // indirect
 	golang.org/x/tools v0.54.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 	gotest.tools/v3 v3.5.2 // indirect
@@ -179,5 +178,3 @@ require (
 replace github.com/pion/webrtc/v4 => ./swarm/nowebrtc
 
 replace github.com/pion/datachannel => ./swarm/nowebrtc/datachannel
-
-tool golang.org/x/exp/cmd/apidiff

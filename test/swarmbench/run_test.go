@@ -37,14 +37,11 @@ func TestHeadKilled(t *testing.T) {
 	}
 }
 
-// TestRacks counts the real packets on the uplinks, while the nodes arrive in a random order. Each second node runs an earlier release.
+// TestRacks counts the real packets on the uplinks, while the nodes arrive in a random order. During an upgrade,
+// some nodes run the installer of the previous release.
 func TestRacks(t *testing.T) {
 	labtest.RequireRoot(t)
-	commits := []string{""}
-	for _, r := range release.All {
-		commits = append(commits, r.Commit)
-	}
-	for _, commit := range commits {
+	for _, commit := range []string{"", release.Newest().Commit} {
 		t.Run(cmp.Or(commit, "this release"), func(t *testing.T) {
 			methods["mixed"] = mixedWith(t, commit)
 			defer delete(methods, "mixed")

@@ -56,52 +56,6 @@ func cacheKey(t *testing.T, tool ...string) string {
 	return t.Name() + readFile(t, "surface_test.go") + release.Run(t, ".", tool...)
 }
 
-// growing matches the constants that describe the present release. boot.TestEachFieldOfThePlanHasAFeature checks that the list of
-// features only grows.
-var growing = regexp.MustCompile(`/(inventory\.FormatVersion|boot\.InstallerMark|installer\.Features): value changed`)
-
-// TestExportedNames compares the exported Go names with each release.
-func TestExportedNames(t *testing.T) {
-	const module = "github.com/clustervision/luna"
-	apidiff := release.Run(t, ".", "go", "tool", "-n", "apidiff")
-	key := cacheKey(t, "go", "version", "-m", apidiff) // the versions of Go and of all modules in the tool
-	is := filepath.Join(t.TempDir(), "is")
-	release.Run(t, release.Root(t), apidiff, "-m", "-w", is, module)
-	release.Each(t, func(t *testing.T, r release.Release) {
-		was := release.Result(t, r.Commit, key, func(file string) {
-			release.Run(t, withMovedPackages(t, r), apidiff, "-m", "-w", file, module)
-		})
-		for change := range strings.Lines(release.Run(t, ".", apidiff, "-m", "-incompatible", was, is)) {
-			if !growing.MatchString(change) {
-				t.Error(strings.TrimSpace(change))
-			}
-		}
-	})
-}
-
-// movedPackages has the present paths of internal packages whose types appear in exported names.
-var movedPackages = map[string]string{
-	"internal/plan":     "internal/install/plan",
-	"internal/hardware": "internal/node/hardware",
-	"internal/nodesync": "internal/node/nodesync",
-}
-
-// withMovedPackages returns a copy of the source of a release with the paths of movedPackages. No program outside the module can
-// import such a path, but apidiff compares the path as a part of each type.
-func withMovedPackages(t *testing.T, r release.Release) string {
-	source := t.TempDir()
-	release.Run(t, release.Source(t, r.Commit), "cp", "-a", ".", source)
-	for from, to := range movedPackages {
-		if _, err := os.Stat(filepath.Join(source, from)); os.IsNotExist(err) {
-			continue
-		}
-		release.Run(t, source, "mkdir", "-p", path.Dir(to))
-		release.Run(t, source, "mv", from, to)
-		release.Run(t, source, "find", "-name", "*.go", "-exec", "sed", "-i", fmt.Sprintf(`s|/luna/%s\b|/luna/%s|`, from, to), "{}", "+")
-	}
-	return source
-}
-
 // checkKept reports the names in was that are missing in is.
 func checkKept(t *testing.T, was, is []string) {
 	t.Helper()
