@@ -215,7 +215,7 @@ test-browser: deps build ## test the web page and the site of the manual in Chro
 test-packages: deps build ## test the deb and rpm packages, make install and luna osimage test (root)
 	$(call suite,$(PACKAGE_TESTS))
 
-test-releases: deps build ## test the data, the clients and the public names of all releases, and upgrades from older ones (root)
+test-releases: deps build ## test the data of all releases, and the clients and the documented names of the last one (root)
 	$(call suite,$(RELEASE_TESTS))
 
 test-timing: deps build ## test failovers, floods, partitions and interrupted boots, one package at a time; needs an idle machine (root)
@@ -294,7 +294,7 @@ bench-kernel: deps build-native ## compare the CPU time of a head for kernels an
 bench-root: deps build ## compare memory and boot time of root=compressed and root=tmpfs, with a tree of 2 GB; RUNS=1 is shorter (root)
 	$(TEST) -timeout 3h -run '^$$' -bench Root -benchtime 1x ./test/compressed -runs $(RUNS)
 
-RELEASE ?= c251b9e7
+RELEASE ?= cf4eb6f9
 
 bench-boot: deps build ## compare the stages of the boot of one node with the previous release (root)
 	rm -rf .cache/release && mkdir -p .cache/release && git archive $(RELEASE) | tar -x -C .cache/release

@@ -33,8 +33,7 @@ const (
 )
 
 // BenchmarkReports measures the process of a head while 3,000 nodes start at the same moment and report their positions for
-// ten seconds. Each node has its own address and HTTP connection. The installers of older images are the baseline: they report
-// five times per second.
+// ten seconds. Each node has its own address and HTTP connection.
 func BenchmarkReports(b *testing.B) {
 	dir := b.TempDir()
 	if err := writeRandom(filepath.Join(dir, "image"), 32<<20); err != nil { // 1,024 pieces
@@ -51,16 +50,12 @@ func BenchmarkReports(b *testing.B) {
 	if err := os.WriteFile(filepath.Join(dir, "racks"), []byte("{}"), 0o644); err != nil {
 		b.Fatal(err)
 	}
-	for _, installer := range []string{"present", "older"} {
-		b.Run(installer, func(b *testing.B) {
-			for b.Loop() {
-				measureReports(b, dir, image, installer == "older")
-			}
-		})
+	for b.Loop() {
+		measureReports(b, dir, image)
 	}
 }
 
-func measureReports(b *testing.B, dir string, image swarm.Descriptor, isOld bool) {
+func measureReports(b *testing.B, dir string, image swarm.Descriptor) {
 	executable, _ := os.Executable()
 	head := exec.CommandContext(b.Context(), executable, "luna-head", "descriptor.json", reportingHead, "")
 	head.Dir = dir
@@ -82,7 +77,7 @@ func measureReports(b *testing.B, dir string, image swarm.Descriptor, isOld bool
 	begin := time.Now()
 	for i := range reportingNodes {
 		nodes.Go(func() {
-			waits, err := reportPositions(i, image, begin, isOld)
+			waits, err := reportPositions(i, image, begin)
 			if err != nil {
 				b.Error(err)
 			}
@@ -105,7 +100,7 @@ func measureReports(b *testing.B, dir string, image swarm.Descriptor, isOld bool
 }
 
 // reportPositions reports for node i, which keeps up with its predecessor. The result has the time of each answer.
-func reportPositions(i int, image swarm.Descriptor, begin time.Time, isOld bool) (waits []time.Duration, err error) {
+func reportPositions(i int, image swarm.Descriptor, begin time.Time) (waits []time.Duration, err error) {
 	dialer := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 78, byte(i / 200), byte(1 + i%200)}), 0))}
 	client := http.Client{Transport: &http.Transport{DialContext: dialer.DialContext}, Timeout: time.Minute}
 	defer client.CloseIdleConnections()
@@ -116,10 +111,8 @@ func reportPositions(i int, image swarm.Descriptor, begin time.Time, isOld bool)
 		if !q.Has("from") {
 			q.Set("position", "0")
 		}
-		if !isOld {
-			q.Set("ahead", q.Get("position"))
-			q.Set("calls", "1")
-		}
+		q.Set("ahead", q.Get("position"))
+		q.Set("calls", "1")
 		sent := time.Now()
 		answer, err := askHead(&client, q)
 		if err != nil || len(answer.Predecessors) == 0 {
@@ -127,9 +120,6 @@ func reportPositions(i int, image swarm.Descriptor, begin time.Time, isOld bool)
 		}
 		waits = append(waits, time.Since(sent))
 		q.Set("from", answer.Predecessors[0])
-		if isOld {
-			answer.Pause = 200
-		}
 		time.Sleep(min(time.Duration(answer.Pause)*time.Millisecond, reportingTime-time.Since(begin)))
 	}
 	return waits, nil

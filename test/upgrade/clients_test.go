@@ -15,24 +15,25 @@ import (
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/internal/release"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/site"
 )
 
-// sampleObjects names an object of each type in the samples, with the first format of the type.
+// sampleObjects names an object of each type in the samples.
 var sampleObjects = []struct {
 	object, name string
-	since        int
+	inLuna12     bool
 }{
-	{"network", "cluster", 1},
-	{"osimage", "compute", 1},
-	{"bmcsetup", "base", 1},
-	{"group", "compute", 1},
-	{"switch", "sw1", 1},
-	{"otherdev", "pdu1", 1},
-	{"node", "n3", 1},
-	{"account", "carol", 6},
-	{"file", "/etc/secret.key", 6},
-	{"netboot", "tools", 10},
+	{"network", "cluster", true},
+	{"osimage", "compute", true},
+	{"bmcsetup", "base", true},
+	{"group", "compute", true},
+	{"switch", "sw1", true},
+	{"otherdev", "pdu1", true},
+	{"node", "n3", true},
+	{"account", "carol", false},
+	{"file", "/etc/secret.key", false},
+	{"netboot", "tools", false},
 }
 
 // nextValues sets the fields and the choice of the next release. Only the later fields tell the groups compute and another apart.
@@ -43,49 +44,47 @@ const nextValues = `{"luna": 1, "cluster": {"next_tag": "a"}, "networks": {"clus
 	"switches": {"sw1": {"next_tag": "h", "snmp_auth_type": "next"}}, "nodes": {"n3": {"next_tag": "i"}},
 	"accounts": {"carol": {"next_tag": "j"}}, "files": {"/etc/secret.key": {"next_tag": "k"}}, "netboots": {"tools": {"next_tag": "l"}}}`
 
-// TestOlderClients runs the luna of each release and of this source against a head of the next release.
-func TestOlderClients(t *testing.T) {
-	current, err := site.Bin()
-	must(t, err)
-	buildAll(t)
+// TestLunaOfTheLastRelease runs the luna of the last release against a head of this source.
+func TestLunaOfTheLastRelease(t *testing.T) {
+	old := lastPrograms(t)
 	t.Parallel()
-	test := func(t *testing.T, bin string, format int) {
-		t.Parallel()
-		ctx, h := headWithExport(t, release.Newest(), nextPrograms(t))
-		luna(ctx, t, h, "group", "clone", "compute", "--to", "another")
-		_, err := socket(h).Apply(ctx, json.RawMessage(nextValues), inventory.ModeApply)
-		must(t, err)
-		newUser(t, h, bin, format).work(ctx)
-	}
-	release.Each(t, func(t *testing.T, r release.Release) { test(t, release.Programs(t, r.Commit), r.Format) })
-	t.Run("source", func(t *testing.T) { test(t, current, inventory.FormatVersion) })
+	ctx, h := headWithExport(t, sitetest.Bin(t))
+	newUser(t, h, old).work(ctx)
 }
 
-// TestOlderHeads runs the luna of this source against a head of each release.
-func TestOlderHeads(t *testing.T) {
-	current, err := site.Bin()
+// TestHeadOfTheLastRelease runs the luna of this source against a head of the last release.
+func TestHeadOfTheLastRelease(t *testing.T) {
+	old := lastPrograms(t)
+	t.Parallel()
+	ctx, h := headWithExport(t, old)
+	newUser(t, h, sitetest.Bin(t)).work(ctx)
+}
+
+// TestHeadOfTheNextRelease verifies that the luna of this source keeps the values that it does not know. The next release
+// depends on this, and cannot correct it.
+func TestHeadOfTheNextRelease(t *testing.T) {
+	current := sitetest.Bin(t)
+	next := nextPrograms(t)
+	t.Parallel()
+	ctx, h := headWithExport(t, next)
+	luna(ctx, t, h, "group", "clone", "compute", "--to", "another")
+	_, err := socket(h).Apply(ctx, json.RawMessage(nextValues), inventory.ModeApply)
 	must(t, err)
-	release.InParallel(t, release.All, func(t *testing.T, r release.Release) {
-		ctx, h := headWithExport(t, r, release.Programs(t, r.Commit))
-		newUser(t, h, current, r.Format).work(ctx)
-	})
+	newUser(t, h, current).work(ctx)
 }
 
-// headWithExport starts a head with the programs in bin, and applies the sample export of a release.
-func headWithExport(t *testing.T, r release.Release, bin string) (context.Context, *site.Head) {
+// headWithExport starts a head with the programs in bin, and applies the sample export of the last release.
+func headWithExport(t *testing.T, bin string) (context.Context, *site.Head) {
 	ctx, h := sampleHead(t)
 	h.Bin = bin
 	must(t, h.Start(ctx))
 	dir := t.TempDir()
 	smallTree(t, filepath.Join(dir, "tree"))
 	luna(ctx, t, h, "cluster", "init", "--frontend_address", h.Addr.String(), "--path", dir)
-	export := strings.ReplaceAll(readFile(t, samplesOf(t, r), "export.yaml"), "/tmp/luna-release-sample", dir)
-	export = strings.ReplaceAll(export, "Ethernet1/1", "1/1") // the next release refuses a long port
+	export := strings.ReplaceAll(readFile(t, samplesOf(t, release.Newest()), "export.yaml"), "/tmp/luna-release-sample", dir)
 	_, err := h.LunaIn(ctx, export, "apply", "-f", "-")
 	must(t, err)
-	if r.Format >= 9 {
-		luna(ctx, t, h, "group", "set", "blades", "version=") // an export has no versions, and a clone needs the pinned one
-	}
+	luna(ctx, t, h, "group", "set", "blades", "version=") // an export has no versions, and a clone needs the pinned one
 	return ctx, h
 }
 
@@ -93,14 +92,13 @@ func headWithExport(t *testing.T, r release.Release, bin string) (context.Contex
 type user struct {
 	t      *testing.T
 	client *site.Head
-	format int // that both programs know
 	want   map[string]any
 }
 
-func newUser(t *testing.T, h *site.Head, bin string, format int) *user {
+func newUser(t *testing.T, h *site.Head, bin string) *user {
 	client := *h
 	client.Bin = bin
-	return &user{t: t, client: &client, format: format}
+	return &user{t: t, client: &client}
 }
 
 func (u *user) work(ctx context.Context) {
@@ -116,7 +114,7 @@ func (u *user) work(ctx context.Context) {
 	u.excludeUnknownNames(ctx)
 }
 
-// excludeUnknownNames verifies that a mistyped exclusion gets exactly one warning, whether the head or the client finds it.
+// excludeUnknownNames verifies that a mistyped exclusion gets exactly one warning.
 func (u *user) excludeUnknownNames(ctx context.Context) {
 	for _, selection := range []string{"n3,-n44", "n3,-n[44]"} {
 		for _, command := range [][]string{{"node", "show", selection}, {"node", "change", selection, "--localboot", "y", "--dry-run"}, {"lpower", selection, "off", "--dry-run"}} {
@@ -167,16 +165,13 @@ func (u *user) change(ctx context.Context) {
 	u.at("cluster")["comment"] = long
 	u.run(ctx, long, "cluster change --comment")
 	for _, o := range sampleObjects {
-		if o.since > u.format {
-			continue
-		}
 		section := inventory.SectionOf(o.object)
 		u.run(ctx, "", o.object+" list")
 		u.run(ctx, "", o.object+" show "+o.name)
 		u.at(section, o.name)["comment"] = "set"
 		u.run(ctx, "", o.object+" set "+o.name+" comment=set")
-		if o.since > 1 {
-			continue // later objects have no commands of Luna 1.2
+		if !o.inLuna12 {
+			continue
 		}
 		u.at(section, o.name)["comment"] = long
 		u.run(ctx, long, o.object+" change "+o.name+" --comment")
@@ -200,7 +195,7 @@ func (u *user) clone(ctx context.Context) {
 
 func (u *user) exportAndApply(ctx context.Context) {
 	export := u.run(ctx, "", "export --secrets") + "\n"
-	if _, isNext := u.at("cluster")["next_tag"]; isNext && u.format > 1 {
+	if _, isNext := u.at("cluster")["next_tag"]; isNext {
 		for _, line := range []string{"next_tag: k", "next_zone: f", "snmp_auth_type: next", "disks: null"} {
 			if !strings.Contains(export, line) {
 				u.t.Errorf("the export lacks %q", line)

@@ -1,8 +1,9 @@
-// Package upgrade tests this source against the releases, which the tests build from the history.
+// Package upgrade tests the two promises of Luna: the data of each release opens, and programs that follow the manual of the last
+// release keep working.
 //
-// The rolling upgrade replaces the programs head by head while clients use the cluster. The target is the next release:
-// this source with additional fields and the next format. Both releases run as real programs in network namespaces, as
-// in package test. Other tests open the stored data of each release, and verify that no public name disappears.
+// The samples in testdata stand for the data of the releases. The rolling upgrade replaces the programs of the last release head by
+// head, while nodes boot and clients change the inventory. Both releases run as real programs in network namespaces, as in
+// package test. The tests build a release from the history, and those that need an older one than the last run only in the soak.
 //
 // Tests that mostly wait run in parallel. Tests that compile or boot a machine do not, so they take no CPU time from the heads
 // of other tests.

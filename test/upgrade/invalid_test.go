@@ -6,9 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/site"
 )
@@ -26,6 +25,8 @@ var invalidNow = [][2]string{
 // TestValuesThatAreInvalidNow makes a data directory, a backup and an export with release 033978d. Each of them must
 // load, list its faults, and accept other changes.
 func TestValuesThatAreInvalidNow(t *testing.T) {
+	soak.Only(t, "builds release 033978d")
+	old := release.Programs(t, "033978d")
 	t.Parallel()
 	ctx, h := sampleHead(t)
 	tree := smallTree(t, t.TempDir())
@@ -33,7 +34,7 @@ func TestValuesThatAreInvalidNow(t *testing.T) {
 	initialize := func() {
 		luna(ctx, t, h, "cluster", "init", "--frontend_address", h.Addr.String(), "--path", t.TempDir())
 	}
-	h.Bin = release.Programs(t, "033978d")
+	h.Bin = old
 	must(t, h.Start(ctx))
 	initialize()
 	for _, command := range []string{
@@ -75,7 +76,7 @@ func TestValuesThatAreInvalidNow(t *testing.T) {
 
 func checkInvalidValues(ctx context.Context, t *testing.T, h *site.Head, source, export string) {
 	t.Helper()
-	must(t, site.Until(ctx, time.Minute, "the format is raised", func() error { return wantFormat(ctx, h, inventory.FormatVersion) }))
+	waitForNewFormat(ctx, t, h)
 	for _, command := range []string{
 		"apply -f " + export, "group set compute comment=x bond0.options+=updelay=200", "network set six comment=x", "network set cluster comment=x",
 		"node set n1 tags=x", "node rename n1 n2", "node rename n2 n1",

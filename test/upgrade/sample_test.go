@@ -16,6 +16,7 @@ import (
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/internal/release"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
@@ -24,12 +25,8 @@ import (
 func sampleHead(t *testing.T) (ctx context.Context, h *site.Head) {
 	t.Helper()
 	ctx = labtest.Context(t, 5*time.Minute)
-	bin, err := site.Bin()
-	must(t, err)
-	m := &mesh{Site: &site.Site{Lab: newLab(t), Bin: bin}}
-	h = m.add(ctx, t)
-	must(t, os.MkdirAll(h.Dir(), 0o700))
-	return ctx, h
+	m := &mesh{Site: &site.Site{Lab: newLab(t), Bin: sitetest.Bin(t)}}
+	return ctx, m.add(ctx, t)
 }
 
 // samplesOf returns the directory with the data that a release has written.
@@ -40,7 +37,7 @@ func samplesOf(t *testing.T, r release.Release) string {
 // checkSample verifies that a head has the inventory, the change log and the packed image of the samples.
 func checkSample(ctx context.Context, t *testing.T, h *site.Head, samples string) {
 	t.Helper()
-	must(t, site.Until(ctx, time.Minute, "the cluster has the format of this source", func() error { return wantFormat(ctx, h, inventory.FormatVersion) }))
+	waitForNewFormat(ctx, t, h)
 	luna(ctx, t, h, "diff", "--exit-code", "--prune", "-f", filepath.Join(samples, "export.yaml"))
 	luna(ctx, t, h, "osimage", "sync", "compute")
 	now, err := snapshotOf(ctx, h)
@@ -64,22 +61,16 @@ func checkSample(ctx context.Context, t *testing.T, h *site.Head, samples string
 }
 
 // outputFields returns the paths of the fields in the JSON output of commands.
-func outputFields(ctx context.Context, t *testing.T, h *site.Head, r release.Release) (fields []string) {
+func outputFields(ctx context.Context, t *testing.T, h *site.Head) (fields []string) {
 	t.Helper()
 	commands := []string{
 		"cluster show", "cluster status", "cluster makedhcp", "cluster sync", "head list", "head show h1", "log",
 		"network list", "network show cluster", "osimage list", "osimage show compute", "osimage sync compute", "bmcsetup list",
 		"bmcsetup show base", "group list", "group show compute", "group show compute --origin", "switch list", "switch show sw1",
 		"otherdev list", "otherdev show pdu1", "node list", "node show n1", "node show n1 --origin",
-	}
-	if r.Format >= 8 {
-		commands = append(commands, "account list", "account show carol", "file list", "group show storage", "node show s1", "node show n3")
-	}
-	if r.Format >= 9 {
-		commands = append(commands, "node show b2", "node show s2", "bmcsetup show blades", "account show dave", "group show blades")
-	}
-	if r.Format >= 10 {
-		commands = append(commands, "netboot list", "netboot show installer", "netboot show tools", "node show n2", "node show b1", "address list")
+		"account list", "account show carol", "file list", "group show storage", "node show s1", "node show n3",
+		"node show b2", "node show s2", "bmcsetup show blades", "account show dave", "group show blades",
+		"netboot list", "netboot show installer", "netboot show tools", "node show n2", "node show b1", "address list",
 	}
 	for _, command := range commands {
 		var v any
@@ -89,8 +80,32 @@ func outputFields(ctx context.Context, t *testing.T, h *site.Head, r release.Rel
 	return fields
 }
 
-// TestSampleDataDirectory starts a head on the data directory of each release. The output of commands must have
-// every field that the release prints for the same data.
+// TestOutputFields verifies that the JSON output of commands has every field that the last release prints for the same data.
+func TestOutputFields(t *testing.T) {
+	old := lastPrograms(t)
+	t.Parallel()
+	ctx, h := sampleHead(t)
+	unpackSample(t, h, release.Newest())
+	h.Bin = old
+	must(t, h.Start(ctx))
+	was := outputFields(ctx, t, h)
+	h.Agent.Kill9()
+	h.Bin = ""
+	must(t, h.Start(ctx))
+	waitForNewFormat(ctx, t, h)
+	checkKept(t, "output", was, outputFields(ctx, t, h))
+}
+
+// unpackSample writes the sample data directory of a release, or some of its members, into the data directory of a head.
+func unpackSample(t *testing.T, h *site.Head, r release.Release, members ...string) {
+	t.Helper()
+	must(t, os.MkdirAll(h.Dir(), 0o700))
+	argv := []string{"tar", "-xf", filepath.Join(samplesOf(t, r), "data.tar.zst")}
+	release.Run(t, h.Dir(), append(argv, members...)...)
+}
+
+// TestSampleDataDirectory starts a head on the data directory of each release. The head must also recognize the tree of a version,
+// although the release may have split the artifact into other frames.
 func TestSampleDataDirectory(t *testing.T) {
 	release.InParallel(t, release.All, testSampleDataDirectory)
 }
@@ -98,25 +113,7 @@ func TestSampleDataDirectory(t *testing.T) {
 func testSampleDataDirectory(t *testing.T, r release.Release) {
 	ctx, h := sampleHead(t)
 	samples := samplesOf(t, r)
-	release.Run(t, h.Dir(), "tar", "-xf", filepath.Join(samples, "data.tar.zst"))
-	h.Bin = release.Programs(t, r.Commit)
-	must(t, h.Start(ctx))
-	was := outputFields(ctx, t, h, r)
-	h.Agent.Kill9()
-	h.Bin = ""
-	must(t, h.Start(ctx))
-	checkSample(ctx, t, h, samples)
-	checkKept(t, was, outputFields(ctx, t, h, r))
-}
-
-// TestSampleTree verifies that a head recognizes the tree of a version also if a release has split the artifact
-// into other frames.
-func TestSampleTree(t *testing.T) { release.InParallel(t, release.All, testSampleTree) }
-
-func testSampleTree(t *testing.T, r release.Release) {
-	ctx, h := sampleHead(t)
-	samples := samplesOf(t, r)
-	release.Run(t, h.Dir(), "tar", "-xf", filepath.Join(samples, "data.tar.zst"))
+	unpackSample(t, h, r)
 	must(t, h.Start(ctx))
 	checkSample(ctx, t, h, samples)
 	dir := t.TempDir()
@@ -134,7 +131,7 @@ func TestSampleBackup(t *testing.T) { release.InParallel(t, release.All, testSam
 func testSampleBackup(t *testing.T, r release.Release) {
 	ctx, h := sampleHead(t)
 	samples := samplesOf(t, r)
-	release.Run(t, h.Dir(), "tar", "-xf", filepath.Join(samples, "data.tar.zst"), "./artifacts")
+	unpackSample(t, h, r, "./artifacts")
 	must(t, h.Start(ctx))
 	luna(ctx, t, h, "cluster", "restore", filepath.Join(samples, "backup"))
 	checkSample(ctx, t, h, samples)
@@ -148,8 +145,11 @@ func testSampleExport(t *testing.T, r release.Release) {
 	must(t, h.Start(ctx))
 	luna(ctx, t, h, "cluster", "init", "--frontend_address", h.Addr.String(), "--path", t.TempDir())
 	luna(ctx, t, h, "apply", "-f", filepath.Join(samples, "export.yaml"))
+	luna(ctx, t, h, "diff", "--exit-code", "--prune", "-f", filepath.Join(samples, "export.yaml"))
 	lines := func(text string) []string { return strings.Split(strings.TrimSpace(text), "\n") }
-	checkKept(t, lines(readFile(t, samples, "export.yaml")), lines(luna(ctx, t, h, "export", "--secrets")))
+	for _, line := range missing(lines(readFile(t, samples, "export.yaml")), lines(luna(ctx, t, h, "export", "--secrets"))) {
+		t.Errorf("the export lacks %q", line)
+	}
 }
 
 // firstCompleteFormat is the format of the first release whose samples have all settings.

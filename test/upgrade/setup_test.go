@@ -23,6 +23,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/internal/release"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -44,6 +45,14 @@ func newLab(t *testing.T) *lab.Lab {
 	return labtest.New(t, fmt.Sprint("upgrade", labs.Add(1)))
 }
 
+// lastPrograms returns the directory with the programs of the last release. A test calls it before it becomes parallel, so that
+// the compiler does not run beside the heads of another test.
+func lastPrograms(t *testing.T) string {
+	t.Helper()
+	labtest.RequireRoot(t)
+	return release.Programs(t, release.Newest().Commit)
+}
+
 // mesh is a cluster of three heads. At the beginning, every head runs the old release.
 type mesh struct {
 	*site.Site
@@ -53,27 +62,34 @@ type mesh struct {
 	made    int             // number of heads created so far: h1 and so on
 	clients []*client
 
+	oldNode, newNode simulatedNode // with the installer of the old release, and with that of this source
+
 	random     *rand.Rand
 	undoable   []uint64 // entries of the change log, the oldest first
 	hasFullLog bool
 }
 
-// newMesh returns a cluster with objects of several types. Two machines send DHCP requests until
-// the test ends: node001 and an unknown machine.
-func newMesh(ctx context.Context, t *testing.T, from release.Release) *mesh {
+// emptyMesh returns a cluster of a release without any objects.
+func emptyMesh(ctx context.Context, t *testing.T, from release.Release) *mesh {
 	t.Helper()
-	labtest.RequireRoot(t)
-	old := release.Programs(t, from.Commit)
-	bin := nextPrograms(t)
-	m := &mesh{Site: &site.Site{Lab: newLab(t), Bin: bin}, from: from, old: old, random: rand.New(rand.NewPCG(1, 2))}
+	bin := sitetest.Bin(t)
+	m := &mesh{Site: &site.Site{Lab: newLab(t), Bin: bin}, from: from, old: release.Programs(t, from.Commit), random: rand.New(rand.NewPCG(1, 2))}
 	t.Cleanup(func() { must(t, m.NeverDiverged()) })
 	for range 3 {
 		h := m.add(ctx, t)
-		h.Bin = old
+		h.Bin = m.old
 		must(t, h.Start(ctx))
 	}
 	must(t, m.Mesh(ctx))
 	must(t, m.Settle(ctx))
+	return m
+}
+
+// newMesh returns a cluster of the last release with objects of several types. Two machines send DHCP requests until
+// the test ends: node001 and an unknown machine.
+func newMesh(ctx context.Context, t *testing.T) *mesh {
+	t.Helper()
+	m := emptyMesh(ctx, t, release.Newest())
 	_, err := m.ServeDHCP(ctx)
 	must(t, err)
 	for i, args := range []string{
@@ -85,7 +101,8 @@ func newMesh(ctx context.Context, t *testing.T, from release.Release) *mesh {
 		"otherdev add -n pdu[1-3] -N cluster -i 10.30.250.1+",
 		"node add -g compute -n node[001-010]",
 		"node change node[002-010] --switch switch01 --tag rack1",
-		"node set node003 port=Ethernet1/1/3", // too long for the next release
+		"osimage pack compute --copy_boot",
+		"group add -n simulated -o compute -N cluster",
 	} {
 		luna(ctx, t, m.Heads[i%3], strings.Fields(args)...)
 	}
@@ -96,6 +113,8 @@ func newMesh(ctx context.Context, t *testing.T, from release.Release) *mesh {
 	for _, c := range []*client{known, stranger} {
 		c.requestLeases(t)
 	}
+	m.oldNode = m.addSimulatedNode(ctx, t, "old", m.old)
+	m.newNode = m.addSimulatedNode(ctx, t, "new", m.Bin)
 	return m
 }
 
@@ -157,7 +176,7 @@ func refused(t *testing.T, err error, words ...string) {
 	}
 }
 
-// ask runs a luna command of the next release on a head of any release. A warning on stderr, for
+// ask runs a luna command of this source on a head of either release. A warning on stderr, for
 // example about stale data, is an error.
 func (m *mesh) ask(ctx context.Context, h *site.Head, args ...string) (string, error) {
 	cmd := h.Command(ctx, append([]string{filepath.Join(m.Bin, "luna"), "--server", "unix://" + h.Socket()}, args...)...)
@@ -172,7 +191,8 @@ func (m *mesh) ask(ctx context.Context, h *site.Head, args ...string) (string, e
 
 // unsetNewField matches the lines that the new format adds to an export: fields of later releases without a value.
 func unsetNewField(oldFormat int) *regexp.Regexp {
-	fields, names := slices.Clone(inventory.FieldsOf("cluster")), []string{"next_tag"}
+	var names []string
+	fields := slices.Clone(inventory.FieldsOf("cluster"))
 	for _, s := range inventory.Sections {
 		fields = append(fields, inventory.FieldsOf(s.Object)...)
 	}
@@ -186,7 +206,7 @@ func unsetNewField(oldFormat int) *regexp.Regexp {
 
 // everything returns the complete inventory and the change log of a head.
 func (m *mesh) everything(ctx context.Context, h *site.Head) (string, error) {
-	export, err := m.ask(ctx, h, "export", "--no-secrets")
+	export, err := m.ask(ctx, h, "export", "--secrets")
 	if err != nil {
 		return "", err
 	}
@@ -229,32 +249,48 @@ func difference(a, b string) error {
 	return nil
 }
 
-// upgrade stops a head regularly and starts the head with the next release, as a package manager
-// does.
+// upgrade stops a head regularly and starts the head with this source, as a package manager does. Meanwhile nodes boot, and the
+// other heads accept changes.
 func (m *mesh) upgrade(ctx context.Context, t *testing.T, h *site.Head) {
 	t.Helper()
-	must(t, h.Agent.Stop(syscall.SIGTERM, 20*time.Second))
-	m.write(ctx, t) // through the remaining heads
-	for _, other := range m.Heads {
-		if other != h && other.Bin == "" {
-			must(t, wantFormat(ctx, other, m.from.Format)) // the stopped head must be able to read the log after the restart
-		}
+	nodes := []simulatedNode{m.oldNode, m.newNode}
+	var added []string
+	m.whileBooting(ctx, t, nodes, func() {
+		must(t, h.Agent.Stop(syscall.SIGTERM, 20*time.Second))
+		added = m.change(ctx, t)
+	})
+	before := m.waitForNodes(ctx, t, added)
+	for _, other := range m.running() {
+		must(t, wantFormat(ctx, other, m.from.Format)) // the stopped head must be able to read the log after the restart
 	}
-	before := m.waitForSameInventory(ctx, t)
 	h.Bin = ""
-	must(t, h.Start(ctx))
-	must(t, m.Settle(ctx))
+	endsUpgrade := !slices.ContainsFunc(m.Heads, func(o *site.Head) bool { return o.Bin == m.old })
+	if endsUpgrade {
+		nodes = []simulatedNode{m.newNode} // the old installer is now told to restart
+	}
+	m.whileBooting(ctx, t, nodes, func() {
+		must(t, h.Start(ctx))
+		must(t, m.Settle(ctx))
+	})
 	if err := difference(before, m.waitForSameInventory(ctx, t)); err != nil {
 		t.Errorf("the upgrade of %s changed the inventory: %v", h.Name, err)
 	}
+	m.waitForNewVersion(ctx, t, h)
+}
+
+// waitForNewVersion waits until every head shows the version of this source for an upgraded head.
+func (m *mesh) waitForNewVersion(ctx context.Context, t *testing.T, h *site.Head) {
+	t.Helper()
+	self, err := socket(h).Self(ctx)
+	must(t, err)
 	must(t, site.Until(ctx, 20*time.Second, "every head shows the new release of "+h.Name, func() error {
 		for _, asked := range m.Heads {
 			out, err := m.ask(ctx, asked, "head", "show", h.Name)
 			if err != nil {
 				return err
 			}
-			if v := "next"; !strings.Contains(out, v) {
-				return fmt.Errorf("head show on %s does not contain %q:\n%s", asked.Name, v, out)
+			if !strings.Contains(out, self.Version) {
+				return fmt.Errorf("head show on %s does not contain %q:\n%s", asked.Name, self.Version, out)
 			}
 		}
 		return nil
@@ -270,27 +306,31 @@ func (m *mesh) restart(ctx context.Context, t *testing.T, h *site.Head, bin stri
 	must(t, m.Settle(ctx))
 }
 
-// write makes changes of several types through every running head. Each head must show the accepted
-// changes immediately. At the end, every head must have the same inventory.
+// write makes changes through every running head. At the end, every head must have the same inventory.
 func (m *mesh) write(ctx context.Context, t *testing.T) {
 	t.Helper()
-	var added []string
+	m.waitForNodes(ctx, t, m.change(ctx, t))
+}
+
+// change makes changes of several types through every running head, and returns the names of the nodes that it has added.
+func (m *mesh) change(ctx context.Context, t *testing.T) (added []string) {
+	t.Helper()
 	m.randomChanges(ctx, t)
 	for _, h := range m.running() {
 		m.nodes++
 		name := fmt.Sprintf("node%03d", m.nodes)
-		if m.from.Format >= 8 {
-			m.writeFormat8(ctx, t, h)
-		}
-		if m.from.Format >= 9 {
-			m.writeFormat9(ctx, t, h)
-		}
-		if m.from.Format >= 10 {
-			m.writeFormat10(ctx, t, h)
-		}
-		m.writeFormat1(ctx, t, h, name)
+		m.changeDisks(ctx, t, h)
+		m.changeBlades(ctx, t, h)
+		m.changeNetboots(ctx, t, h)
+		m.changeNodes(ctx, t, h, name)
 		added = append(added, name)
 	}
+	return added
+}
+
+// waitForNodes waits until every running head has the same state, and returns the inventory, which must have the nodes.
+func (m *mesh) waitForNodes(ctx context.Context, t *testing.T, added []string) string {
+	t.Helper()
 	m.waitForSameState(ctx, t)
 	all := m.waitForSameInventory(ctx, t)
 	for _, name := range added {
@@ -298,10 +338,11 @@ func (m *mesh) write(ctx context.Context, t *testing.T) {
 			t.Errorf("node %s was added but is missing", name)
 		}
 	}
+	return all
 }
 
-// writeFormat1 adds a node, and makes more changes that all releases have.
-func (m *mesh) writeFormat1(ctx context.Context, t *testing.T, h *site.Head, node string) {
+// changeNodes adds a node, changes and deletes another one, and undoes a change.
+func (m *mesh) changeNodes(ctx context.Context, t *testing.T, h *site.Head, node string) {
 	t.Helper()
 	type fields = map[string]any
 	accepted := func(w api.Written, err error) api.Written {
@@ -323,8 +364,8 @@ func (m *mesh) writeFormat1(ctx context.Context, t *testing.T, h *site.Head, nod
 	must(t, err)
 }
 
-// writeFormat8 makes changes that release 033978d does not have.
-func (m *mesh) writeFormat8(ctx context.Context, t *testing.T, h *site.Head) {
+// changeDisks adds a node with disks, an account and a file, and undoes the deletion of the node.
+func (m *mesh) changeDisks(ctx context.Context, t *testing.T, h *site.Head) {
 	t.Helper()
 	name := fmt.Sprint("disk", m.nodes)
 	document := fmt.Appendf(nil, `{"luna": 1, "groups": {"disks": {"osimage": "unpacked", "root": "disk", "interfaces": {"BOOTIF": {"4": "cluster"}},
@@ -339,8 +380,8 @@ func (m *mesh) writeFormat8(ctx context.Context, t *testing.T, h *site.Head) {
 	must(t, err)
 }
 
-// writeFormat9 makes changes that release 0b8a2b7 does not have.
-func (m *mesh) writeFormat9(ctx context.Context, t *testing.T, h *site.Head) {
+// changeBlades adds two nodes that share a BMC, and renames an account.
+func (m *mesh) changeBlades(ctx context.Context, t *testing.T, h *site.Head) {
 	t.Helper()
 	name := fmt.Sprint("blade", m.nodes)
 	document := fmt.Appendf(nil, `{"luna": 1, "bmcsetups": {"ipmi": {"console_command": "console %[1]s", "console_port": 2200}},
@@ -352,8 +393,8 @@ func (m *mesh) writeFormat9(ctx context.Context, t *testing.T, h *site.Head) {
 	luna(ctx, t, h, "account", "rename", name, "renamed"+name)
 }
 
-// writeFormat10 makes changes that release 2.0.0 does not have.
-func (m *mesh) writeFormat10(ctx context.Context, t *testing.T, h *site.Head) {
+// changeNetboots adds a netboot entry, and selects it for a new node.
+func (m *mesh) changeNetboots(ctx context.Context, t *testing.T, h *site.Head) {
 	t.Helper()
 	name := fmt.Sprint("tool", m.nodes)
 	document := fmt.Appendf(nil, `{"luna": 1, "netboots": {"%[1]s": {"script": "#!ipxe\nexit\n", "after": "osimage"}},

@@ -15,7 +15,6 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/soak"
-	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
@@ -33,13 +32,9 @@ const (
 // TestSnapshotBetweenReleases verifies that heads of both releases can read the snapshot of a
 // leader of the opposite release. A leader sends a snapshot to a head after a long absence.
 func TestSnapshotBetweenReleases(t *testing.T) {
-	soak.Only(t, "takes ten minutes for each release, because heads write snapshots every two to four minutes")
-	release.Each(t, testSnapshotBetweenReleases)
-}
-
-func testSnapshotBetweenReleases(t *testing.T, r release.Release) {
+	soak.Only(t, "takes ten minutes, because heads write snapshots every two to four minutes")
 	ctx := labtest.Context(t, 40*time.Minute)
-	m := newMesh(ctx, t, r)
+	m := newMesh(ctx, t)
 	h1, h2, h3 := m.Heads[0], m.Heads[1], m.Heads[2]
 
 	must(t, h1.Agent.Stop(syscall.SIGTERM, 20*time.Second))
@@ -55,7 +50,7 @@ func testSnapshotBetweenReleases(t *testing.T, r release.Release) {
 	h4 := m.add(ctx, t) // a new head needs a snapshot from the leader
 	h4.Bin = m.old
 	must(t, h4.Start(ctx))
-	must(t, m.join(ctx, t, h4, h1))
+	must(t, m.join(ctx, t, h4, h3))
 	must(t, m.Settle(ctx))
 	m.write(ctx, t)
 	checkReceivedSnapshot(t, h4)
@@ -63,7 +58,7 @@ func testSnapshotBetweenReleases(t *testing.T, r release.Release) {
 
 	m.upgrade(ctx, t, h3)
 	m.upgrade(ctx, t, h4)
-	must(t, site.Until(ctx, 20*time.Second, "the mesh uses the new format", func() error { return wantFormat(ctx, h3, newFormat) }))
+	waitForNewFormat(ctx, t, m.Heads...)
 	m.write(ctx, t)
 	m.waitForDHCP(ctx, t)
 }

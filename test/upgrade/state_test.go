@@ -73,7 +73,7 @@ func checksumOf(ctx context.Context, h *site.Head) (string, error) {
 // waitForSameState waits until all running heads have the same state. A snapshot shows a difference better, but takes a second with a full log.
 func (m *mesh) waitForSameState(ctx context.Context, t *testing.T) {
 	t.Helper()
-	if m.hasFullLog && m.from.Format >= 10 {
+	if m.hasFullLog {
 		m.waitForSame(ctx, t, checksumOf)
 	} else {
 		m.waitForSame(ctx, t, snapshotOf)
@@ -86,6 +86,16 @@ func (m *mesh) waitForSame(ctx context.Context, t *testing.T, state func(context
 		_, err := m.sameOnAllHeads(ctx, state)
 		return err
 	}))
+}
+
+// waitForNewFormat waits until the heads have the format of this source.
+func waitForNewFormat(ctx context.Context, t *testing.T, heads ...*site.Head) {
+	t.Helper()
+	for _, h := range heads {
+		must(t, site.Until(ctx, time.Minute, h.Name+" has the format of this source", func() error {
+			return wantFormat(ctx, h, inventory.FormatVersion)
+		}))
+	}
 }
 
 func (m *mesh) running() (heads []*site.Head) {
@@ -140,7 +150,7 @@ func (m *mesh) randomChanges(ctx context.Context, t *testing.T) {
 			w, err = c.Add(ctx, "node", node, map[string]any{"group": "spare"}, api.Edit{})
 		case 2:
 			w, err = c.Delete(ctx, "node", node)
-		case 3, 4: // only the old release accepts a long port
+		case 3, 4:
 			w, err = c.Change(ctx, "node", node, map[string]any{"port": strings.Repeat("1/", n), "mac": fmt.Sprintf("02:00:00:00:01:%02x", n)}, api.Edit{})
 		case 5:
 			w, err = c.Change(ctx, "group", "spare", map[string]any{"interfaces": map[string]any{"eth1": map[string]any{"4": []string{"", "cluster"}[n%2], "mtu": 1400 + n}}}, api.Edit{})

@@ -16,35 +16,33 @@ import (
 	"github.com/clustervision/luna/test/internal/release"
 )
 
-// TestNothingDisappears looks for each public name of each release in the present source.
+// TestNothingDisappears looks in the present source for each name that the manual of the last release has. removed.txt lists
+// the exceptions.
 func TestNothingDisappears(t *testing.T) {
-	for name, surface := range map[string]struct {
+	for kind, surface := range map[string]struct {
 		list    func(t *testing.T, source string) []string
 		tool    []string // prints the version of the tool that list uses, or the tool itself
 		example string
 	}{
-		"commands, flags and keys of agent.yaml": {commands, []string{"cat", "testdata/commands.go"}, "luna agent --data-dir, needs a value: true"},
-		"routes and their fields":                {routes, []string{"go", "list", "-m", "go.yaml.in/yaml/v3"}, "./v1/nodes.get.responses.200.content.application/json.schema.items.properties.localboot.type=boolean"},
-		"output fields of the CLI":               {outputTags, []string{"grep", "--version"}, `json:"behind`},
-		"Ansible options":                        {ansibleOptions, []string{"env", "LC_ALL=C.UTF-8", "ansible-doc", "--version"}, "module.clustervision.luna.luna_node.doc.options.localboot"},
-		"metrics and alerts":                     {metrics, []string{"go", "version"}, "luna_raft_term"},
+		"commands": {commands, []string{"cat", "testdata/commands.go"}, "luna agent --data-dir, needs a value: true"},
+		"routes":   {routes, []string{"go", "list", "-m", "go.yaml.in/yaml/v3"}, "./v1/nodes.get.responses.200.content.application/json.schema.items.properties.localboot.type=boolean"},
+		"tags":     {outputTags, []string{"grep", "--version"}, `json:"behind`},
+		"ansible":  {ansibleOptions, []string{"env", "LC_ALL=C.UTF-8", "ansible-doc", "--version"}, "module.clustervision.luna.luna_node.doc.options.localboot"},
+		"metrics":  {metrics, []string{"go", "version"}, "luna_raft_term"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			is := surface.list(t, release.Root(t))
-			key := cacheKey(t, surface.tool...)
-			release.Each(t, func(t *testing.T, r release.Release) {
-				file := release.Result(t, r.Commit, key, func(file string) {
-					names, err := json.Marshal(surface.list(t, release.Source(t, r.Commit)))
-					must(t, err)
-					must(t, os.WriteFile(file, names, 0o644))
-				})
-				var was []string
-				must(t, json.Unmarshal([]byte(readFile(t, file)), &was))
-				if !slices.Contains(was, surface.example) {
-					t.Fatalf("the %d names of the release lack %q", len(was), surface.example)
-				}
-				checkKept(t, was, is)
+		t.Run(kind, func(t *testing.T) {
+			commit := release.Newest().Commit
+			file := release.Result(t, commit, cacheKey(t, surface.tool...), func(file string) {
+				names, err := json.Marshal(surface.list(t, release.Source(t, commit)))
+				must(t, err)
+				must(t, os.WriteFile(file, names, 0o644))
 			})
+			var was []string
+			must(t, json.Unmarshal([]byte(readFile(t, file)), &was))
+			if !slices.Contains(was, surface.example) {
+				t.Fatalf("the %d names of the release lack %q", len(was), surface.example)
+			}
+			checkKept(t, kind, was, surface.list(t, release.Root(t)))
 		})
 	}
 }
@@ -56,16 +54,34 @@ func cacheKey(t *testing.T, tool ...string) string {
 	return t.Name() + readFile(t, "surface_test.go") + release.Run(t, ".", tool...)
 }
 
-// checkKept reports the names in was that are missing in is.
-func checkKept(t *testing.T, was, is []string) {
+// checkKept reports the names in was that are missing in is, unless removed.txt lists them. Each line of that file must be in use.
+func checkKept(t *testing.T, kind string, was, is []string) {
 	t.Helper()
+	lost := missing(was, is)
+	for line := range strings.Lines(readFile(t, "removed.txt")) {
+		pattern, isOfKind := strings.CutPrefix(strings.TrimSpace(line), kind+" ")
+		if !isOfKind {
+			continue
+		}
+		removed := regexp.MustCompile(pattern).MatchString
+		if !slices.ContainsFunc(lost, removed) {
+			t.Errorf("removed.txt lists %s, but no such name has disappeared", pattern)
+		}
+		lost = slices.DeleteFunc(lost, removed)
+	}
+	for _, name := range lost {
+		t.Errorf("the last release has %s: keep it, or list it in removed.txt, and write the upgrade step into the changelog", name)
+	}
+}
+
+// missing returns the sorted names in was that are not in is.
+func missing(was, is []string) []string {
 	slices.Sort(was)
 	slices.Sort(is)
-	for _, name := range slices.Compact(was) {
-		if _, ok := slices.BinarySearch(is, name); !ok {
-			t.Errorf("the release has %s: keep it, or leave an alias", name)
-		}
-	}
+	return slices.DeleteFunc(slices.Compact(was), func(name string) bool {
+		_, isKept := slices.BinarySearch(is, name)
+		return isKept
+	})
 }
 
 func readFile(t *testing.T, parts ...string) string {
@@ -75,9 +91,27 @@ func readFile(t *testing.T, parts ...string) string {
 	return string(b)
 }
 
-func commands(t *testing.T, source string) []string {
+// commands returns the commands and flags, which include the keys of agent.yaml. A hidden flag counts only if the manual of the
+// last release names it.
+func commands(t *testing.T, source string) (names []string) {
 	files := release.Overlay(t, source, map[string]string{"cmd/luna/zz_commands.go": readFile(t, "testdata", "commands.go")})
-	return strings.Split(release.Run(t, source, "go", "run", "-trimpath", "-overlay", files, "./cmd/luna"), "\n")
+	manual := manualWords(t, release.Source(t, release.Newest().Commit))
+	for line := range strings.Lines(release.Run(t, source, "go", "run", "-trimpath", "-overlay", files, "./cmd/luna")) {
+		name, hiddenWord, isHidden := strings.Cut(strings.TrimSpace(line), "\t")
+		if !isHidden || manual[hiddenWord] {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// manualWords returns the words and options in the pages of the manual.
+func manualWords(t *testing.T, source string) map[string]bool {
+	words := map[string]bool{}
+	for word := range strings.FieldsSeq(release.Run(t, source, "grep", "-rhoE", "--include=*.md", `[[:alnum:]_-]+`, "docs")) {
+		words[word] = true
+	}
+	return words
 }
 
 func routes(t *testing.T, source string) []string {
@@ -94,11 +128,7 @@ func outputTags(t *testing.T, source string) []string {
 }
 
 func metrics(t *testing.T, source string) []string {
-	page := "docs/reference/monitoring.md"
-	if _, err := os.Stat(filepath.Join(source, page)); err != nil {
-		page = "docs/monitoring.md" // older releases list the metrics there
-	}
-	return regexp.MustCompile(`luna_\w+|Luna[A-Z]\w+`).FindAllString(readFile(t, source, page), -1)
+	return regexp.MustCompile(`luna_\w+|Luna[A-Z]\w+`).FindAllString(readFile(t, source, "docs/reference/monitoring.md"), -1)
 }
 
 func ansibleOptions(t *testing.T, source string) (names []string) {

@@ -19,22 +19,15 @@ type Release struct {
 	Format int
 }
 
-// All has the releases whose clusters can be upgraded head by head, the oldest first.
+// All has the releases whose data directories this source opens, the oldest first. The data of e94f7f4, which is older still,
+// arrives through a backup.
 var All = []Release{{"033978d", 1}, {"0b8a2b7", 8}, {"6c9c6288", 9}, {"c251b9e7", 10}, {"cf4eb6f9", 11}}
 
-// Newest returns the last release. Its format is that of the present source until a stored field changes.
+// Newest returns the last release. Its heads are upgraded one at a time, and only the soak builds the programs of another release.
 func Newest() Release { return All[len(All)-1] }
 
 // Older returns the releases before the newest one.
 func Older() []Release { return All[:len(All)-1] }
-
-// Each runs a subtest for each release.
-func Each(t *testing.T, test func(t *testing.T, r Release)) {
-	t.Helper()
-	for _, r := range All {
-		t.Run(r.Commit, func(t *testing.T) { test(t, r) })
-	}
-}
 
 // InParallel runs a parallel subtest for each of the releases, and makes t parallel too. It is for tests that mostly wait.
 func InParallel(t *testing.T, releases []Release, test func(t *testing.T, r Release)) {

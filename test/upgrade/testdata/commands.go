@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// As a file of cmd/luna, this file prints every command, alias and flag, including hidden ones.
+// As a file of cmd/luna, this file prints every command, alias and flag, one on each line. The line of a hidden
+// flag ends with a tab and the flag itself.
 func init() {
 	for _, name := range []string{"luna", "lpower", "lchroot"} {
 		printCommand("", program(name))
@@ -22,9 +23,13 @@ func printCommand(parent string, c *cobra.Command) {
 		fmt.Println(path)
 		for _, flags := range []*pflag.FlagSet{c.LocalFlags(), c.InheritedFlags()} {
 			flags.VisitAll(func(f *pflag.Flag) {
-				fmt.Printf("%s --%s, needs a value: %t\n", path, f.Name, f.NoOptDefVal == "")
+				hidden := ""
+				if f.Hidden {
+					hidden = "\t--" + f.Name
+				}
+				fmt.Printf("%s --%s, needs a value: %t%s\n", path, f.Name, f.NoOptDefVal == "", hidden)
 				if f.Shorthand != "" {
-					fmt.Printf("%s -%s for --%s\n", path, f.Shorthand, f.Name)
+					fmt.Printf("%s -%s for --%s%s\n", path, f.Shorthand, f.Name, hidden)
 				}
 			})
 		}
