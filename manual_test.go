@@ -145,7 +145,7 @@ func storedPictures(t *testing.T) (paths []string) {
 // TestIndexListsAllPages verifies that the list of pages is complete.
 func TestIndexListsAllPages(t *testing.T) {
 	files := markdownFiles(t)
-	listed := slices.Concat(links(files["docs/index.md"]), movedPages, []string{"index.md"})
+	listed := append(links(files["docs/index.md"]), "index.md")
 	for file := range files {
 		if page, ok := strings.CutPrefix(file, "docs/"); ok && !slices.Contains(listed, page) {
 			t.Errorf("docs/index.md has no link to %s", page)
@@ -174,17 +174,9 @@ func TestPagesWithExamplesHaveTests(t *testing.T) {
 	}
 }
 
-// movedPages stay as files with a link, because released programs print their addresses.
-var movedPages = []string{"diagnosis.md", "from-e94f7f4.md"}
-
-// TestPrintedPagesExist verifies the pages that the source and the released programs name.
+// TestPrintedPagesExist verifies the pages that the source names.
 func TestPrintedPagesExist(t *testing.T) {
 	pages := markdownFiles(t)
-	for _, page := range movedPages {
-		if len(links(pages["docs/"+page])) == 0 {
-			t.Errorf("docs/%s leads nowhere", page)
-		}
-	}
 	address := regexp.MustCompile(`docs/[\w./-]+\.md`)
 	for _, s := range sources(t) {
 		text, err := os.ReadFile(s.path)
@@ -200,7 +192,7 @@ func TestPrintedPagesExist(t *testing.T) {
 }
 
 // upgradePages may name the releases that have no version number.
-var upgradePages = []string{"upgrade.md", "from-e94f7f4.md", "older-releases.md", "support.md", "known-issues.md", "index.md", "DESIGN.md"}
+var upgradePages = []string{"upgrade.md", "support.md", "DESIGN.md"}
 
 // TestPagesNameNoCommits verifies that the README and the other pages speak of versions and capabilities.
 func TestPagesNameNoCommits(t *testing.T) {

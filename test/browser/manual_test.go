@@ -38,7 +38,7 @@ func TestManualSite(t *testing.T) {
 		if next := evaluate[string](t, b, `document.querySelector("a[rel=next]").href`); next != base+"/docs/power.html" {
 			t.Errorf("the next page is %s", next)
 		}
-		b.do(t, chromedp.Navigate(base+"/docs/reference/older-releases.html"))
+		b.do(t, chromedp.Navigate(base+"/docs/upgrade.html"))
 		b.wait(t, `document.querySelector("article li pre") && document.querySelector("article table")`)
 		b.noErrors(t, base)
 	}

@@ -141,7 +141,7 @@ func TestRecovery(t *testing.T) {
 	)
 }
 
-// TestUpgrade compares the output. The package test/upgrade runs the same commands on heads of earlier releases.
+// TestUpgrade compares the output. The package test/upgrade runs the same commands on heads of the last release.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	newCluster(t).follow("upgrade.md",

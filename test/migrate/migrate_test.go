@@ -75,7 +75,7 @@ func (c cluster) startOld(ctx context.Context, t *testing.T) {
 // migrate runs the commands of the documentation. The lab has other directories, and has no systemd.
 func (c cluster) migrate(ctx context.Context, t *testing.T) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/reference/older-releases.md")
+	page, err := os.ReadFile("../../docs/upgrade.md")
 	must(t, err)
 	steps := regexp.MustCompile("(?m)^[0-9]\\. On `?(\\w+).*\n\n   ```sh\n([^`]+\n)   ```").FindAllStringSubmatch(string(page), -1)
 	if len(steps) != 6 {
