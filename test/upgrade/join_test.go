@@ -1,13 +1,10 @@
 package upgrade
 
 import (
-	"bytes"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -24,6 +21,7 @@ func TestJoinALogOfFormat1(t *testing.T) {
 	m := &mesh{Site: &site.Site{Lab: newLab(t), Bin: sitetest.Bin(t)}}
 	leader := m.add(ctx, t)
 	unpackSample(t, leader, first)
+	released := onlySnapshot(t, leader)
 	leader.Bin = old
 	must(t, leader.Start(ctx))
 	must(t, site.Until(ctx, time.Minute, "the leader has the format of its release", func() error {
@@ -38,24 +36,19 @@ func TestJoinALogOfFormat1(t *testing.T) {
 	m.waitForSame(ctx, t, snapshotOf)
 	must(t, m.NeverDiverged())
 
-	start := onlySnapshot(t, leader)
-	if start.Format() != first.Format {
-		t.Errorf("the log of the leader begins in format %d, so the test is not valid", start.Format())
+	if onlySnapshot(t, leader) != released {
+		t.Error("the log of the leader no longer begins with the snapshot of format 1, so the test is not valid")
 	}
 	luna(ctx, t, joined, "group", "set", "compute", "kernopts=")
 	luna(ctx, t, joined, "diff", "--exit-code", "--prune", "-f", filepath.Join(samplesOf(t, first), "export.yaml"))
 }
 
-// onlySnapshot returns the state with which the log of a head begins.
-func onlySnapshot(t *testing.T, h *site.Head) *inventory.Inventory {
+// onlySnapshot returns the snapshot with which the log of a head begins.
+func onlySnapshot(t *testing.T, h *site.Head) string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(snapshots(h), "*", "state.bin"))
 	if err != nil || len(files) != 1 {
 		t.Fatalf("%s has the snapshots %q, want one: %v", h.Name, files, err)
 	}
-	content, err := os.ReadFile(files[0])
-	must(t, err)
-	state, err := inventory.Read(bytes.NewReader(content))
-	must(t, err)
-	return state
+	return readFile(t, files[0])
 }
