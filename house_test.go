@@ -43,7 +43,7 @@ var mayImport = map[string][]string{
 	"internal/text/textfile":    {},
 	"dns":                       {"internal/text/textfile", "inventory", "netguard"},
 	"discovery":                 {"inventory"},
-	"api":                       {"internal/node/maintenance", "internal/node/targets", "internal/text/selection", "internal/settings/present", "internal/node/reserved", "internal/node/nodeconfig", "internal/text/authkeys", "internal/formats/backup", "internal/node/boothistory", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/settings/erasure", "internal/settings/redact", "internal/node/hardware", "internal/node/nodesync", "internal/formats/oldclient", "internal/install/plan", "internal/settings/render", "internal/node/canary", "internal/node/nodestate", "inventory"},
+	"api":                       {"internal/node/maintenance", "internal/node/targets", "internal/text/selection", "internal/settings/present", "internal/node/reserved", "internal/node/nodeconfig", "internal/text/authkeys", "internal/formats/backup", "internal/node/boothistory", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/settings/erasure", "internal/settings/redact", "internal/node/hardware", "internal/node/nodesync", "internal/install/plan", "internal/settings/render", "internal/node/canary", "internal/node/nodestate", "inventory"},
 	"smallinitrd":               {"internal/install/excerpt", "internal/install/microcode", "internal/image/kmod", "internal/image/squashfs", "internal/install/plan"},
 	"boot":                      {"internal/settings/present", "internal/install/excerpt", "internal/install/microcode", "internal/settings/bootpath", "internal/install/netconf", "internal/install/plan", "internal/settings/render", "internal/text/textfile", "internal/node/boothistory", "internal/node/nodestate", "internal/node/topology", "inventory", "smallinitrd"},
 	"boot/dhcp":                 {"internal/install/rawip", "inventory", "boot"},
@@ -54,7 +54,7 @@ var mayImport = map[string][]string{
 	"agent/checks":              {"fsm", "internal/image/imagecheck", "internal/settings/faults", "internal/text/textfile", "inventory", "internal/image/initrd", "internal/image/source"},
 	"agent/exports":             {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
 	"agent/images":              {"internal/node/targets", "internal/node/canary", "agent/internal/boottest", "internal/install/uefica", "agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "dns", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/erasure", "internal/settings/faults", "internal/settings/lineage", "internal/image/artifact", "internal/image/initrd", "internal/image/inputs", "internal/image/kmod", "internal/image/oci", "internal/image/pkglist", "internal/image/sandbox", "internal/image/source", "internal/image/squashfs", "internal/image/imagecheck", "internal/install/plan", "internal/node/topology", "inventory", "smallinitrd", "swarm"},
-	"agent/power":               {"internal/formats/oldclient", "internal/node/maintenance", "internal/settings/present", "agent/mesh", "api", "bmc", "internal/node/nodestate", "inventory"},
+	"agent/power":               {"internal/node/maintenance", "internal/settings/present", "agent/mesh", "api", "bmc", "internal/node/nodestate", "inventory"},
 	"agent/redeploy":            {"internal/settings/erasure", "agent/mesh", "agent/power", "api", "boot", "internal/node/boothistory", "internal/settings/bootpath", "internal/node/nodesync", "internal/node/canary", "internal/node/nodestate", "inventory", "smallinitrd"},
 	"agent/console":             {"agent/mesh", "agent/power", "api", "bmc", "inventory"},
 	"agent/switches":            {"agent/mesh", "api", "discovery", "inventory"},
@@ -71,7 +71,7 @@ var mayImport = map[string][]string{
 	"agent/membership":          {"internal/settings/faults", "agent/config", "agent/disk", "agent/identity", "agent/mesh", "agent/status", "api", "consensus", "fsm", "internal/formats/backup", "internal/formats/e94f7f4", "internal/settings/erasure", "inventory", "pki"},
 	"agent": {
 		"agent/checks", "agent/config", "agent/console", "agent/doctor", "agent/exports", "agent/identity", "agent/images", "agent/internal/boottest", "agent/leader", "agent/membership", "agent/mesh", "agent/metrics",
-		"agent/nodes", "agent/observe", "agent/power", "agent/redeploy", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "internal/formats/e94f7f4", "internal/formats/oldclient", "internal/text/hostlog", "inventory", "netguard", "internal/node/nodestate",
+		"agent/nodes", "agent/observe", "agent/power", "agent/redeploy", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "internal/text/hostlog", "inventory", "netguard", "internal/node/nodestate",
 	},
 	"agent/internal/boottest": {
 		"agent/config", "agent/mesh", "api", "diagnosis", "internal/formats/backup", "internal/image/qemu", "internal/install/plan", "internal/node/boothistory",
@@ -86,7 +86,7 @@ var mayImport = map[string][]string{
 		"internal/node/maintenance",
 		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/slurm", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "internal/formats/backup", "internal/image/oci",
 		"internal/image/source", "internal/settings/lineage", "internal/node/hardware",
-		"internal/text/selection", "internal/formats/oldclient", "internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodestate", "internal/node/nodesync", "cli/internal/rollout", "internal/text/hostlog", "internal/text/textfile", "inventory", "legacy", "netguard", "internal/image/initrd", "internal/image/sandbox",
+		"internal/text/selection", "internal/text/authkeys", "internal/settings/bootpath", "internal/node/nodestate", "internal/node/nodesync", "cli/internal/rollout", "internal/text/hostlog", "internal/text/textfile", "inventory", "legacy", "netguard", "internal/image/initrd", "internal/image/sandbox",
 	},
 	"cli/internal/local":    {"internal/install/plan", "cli/internal/input", "internal/text/textfile", "inventory"},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/text/textfile", "inventory"},
@@ -129,7 +129,6 @@ var mayImport = map[string][]string{
 	"internal/settings/render":    {"dns", "internal/install/plan", "internal/text/textfile", "inventory"},
 	"internal/settings/faults":    {"internal/image/imagecheck", "boot", "boot/dhcp", "dns", "internal/settings/bootpath", "internal/install/plan", "internal/install/netconf", "internal/settings/render", "internal/text/textfile", "inventory"},
 	"internal/install/netconf":    {"internal/install/plan"},
-	"internal/formats/oldclient":  {"inventory"},
 	"internal/settings/present":   {"inventory", "internal/install/plan"},
 	"internal/settings/redact":    {"inventory"},
 	"internal/text/hostlog":       {},
@@ -252,7 +251,7 @@ func TestImports(t *testing.T) {
 }
 
 // layers are the folders of internal/, the lowest first.
-var layers = []string{"text", "install", "settings", "node", "formats"}
+var layers = []string{"text", "install", "image", "settings", "node", "formats"}
 
 // forTests are the packages of internal/ that only tests import. They belong to no layer.
 var forTests = []string{"internal/golden", "internal/isolated", "internal/seeded", "internal/soak", "internal/transcript"}

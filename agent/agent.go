@@ -181,7 +181,7 @@ func listenSocket(path string) (net.Listener, error) {
 // Run serves until ctx ends, and then stops the parts in order.
 func (a *Agent) Run(ctx context.Context) error {
 	parts, ctx := errgroup.WithContext(ctx)
-	parts.Go(func() error { return serve(ctx, a.socket, a, apiIdleTime, a.cfg.Logger) })
+	parts.Go(func() error { return serve(ctx, a.socket, a, a.cfg.Logger) })
 	parts.Go(func() error { return a.runMembers(ctx) })
 	err := parts.Wait()
 	a.cfg.Logger.Info("agent stopped")

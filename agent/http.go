@@ -19,28 +19,20 @@ import (
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/membership"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/formats/e94f7f4"
-	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
-// The times after which a head closes an idle connection. The API recognizes an older luna by its connection, which stays idle
-// while the user is in an editor: see package oldclient.
-const (
-	nodeIdleTime = 2 * time.Minute
-	apiIdleTime  = 2 * time.Hour
-)
+// idleTime is the time after which a head closes an idle connection.
+const idleTime = 2 * time.Minute
 
 // serve answers HTTP requests on a listener until ctx ends. Open requests then have two seconds to finish.
-func serve(ctx context.Context, l net.Listener, h http.Handler, idle time.Duration, log *slog.Logger) error {
+func serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger) error {
 	s := &http.Server{
-		Handler: reportPanics(h, log), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: idle,
+		Handler: reportPanics(h, log), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: idleTime,
 		BaseContext: func(net.Listener) context.Context { return context.WithoutCancel(ctx) }, // Close ends open requests
-		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return oldclient.WithConnection(e94f7f4.WithConnection(withUser(ctx, c)))
-		},
-		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+		ConnContext: withUser,
+		ErrorLog:    slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()

@@ -248,7 +248,7 @@ func (m *member) runServices(ctx context.Context) error {
 	services.Go(func() error { return status.FreeCaches(ctx, m.reporter) })
 	services.Go(func() error {
 		l := tls.NewListener(m.api, m.page.TLS(m.mesh.Keys.Server(func(t *identity.Trust) *tls.Config { return t.API })))
-		return serve(ctx, l, m.page.Handler(m.handler), apiIdleTime, m.mesh.Log)
+		return serve(ctx, l, m.page.Handler(m.handler), m.mesh.Log)
 	})
 	if m.nodes != nil {
 		services.Go(func() error { return m.nodes.Run(ctx, m.http) })
@@ -262,5 +262,5 @@ func (m *member) runServices(ctx context.Context) error {
 func (m *member) serveNodes(ctx context.Context, l *netguard.Listener, h http.Handler) error {
 	l.Distinguish(mesh.IsMachine(m.machine.View))
 	config := m.mesh.Keys.Server(func(t *identity.Trust) *tls.Config { return t.Nodes })
-	return serve(ctx, l.WithOptionalTLS(config), h, nodeIdleTime, m.mesh.Log)
+	return serve(ctx, l.WithOptionalTLS(config), h, m.mesh.Log)
 }

@@ -81,7 +81,7 @@ type HeadStatus struct {
 	CommitIndex  uint64                        `json:"commit_index" doc:"index of the last Raft log entry known to be committed"`
 	SyncedIndex  uint64                        `json:"synced_index" doc:"up to this index, the applied Raft log entries survive a power failure"`
 	Warnings     []string                      `json:"warnings" doc:"problems of the head, one text for each"`
-	Findings     []finding.Warning             `json:"findings,omitempty" doc:"the warnings with their codes; missing up to release 2.1.0"`
+	Findings     []finding.Warning             `json:"findings,omitempty" doc:"the warnings with their codes"`
 	Progress     map[string]nodestate.Progress `json:"progress" doc:"running downloads by the name of the node; only nodes reporting to the head"`
 	Format       int                           `json:"format" doc:"newest Raft log format supported by the head"`
 	CutOff       float64                       `json:"cut_off" doc:"seconds since the last contact with a leader; 0 while the head has contact"`
@@ -175,7 +175,7 @@ type ClusterStatus struct {
 	Nodes    NodeCounts        `json:"nodes"`
 	Waiting  int               `json:"waiting" doc:"number of released addresses not yet available for reuse, because at least one head does not know of the release yet"`
 	Warnings []string          `json:"warnings" doc:"problems of heads, services, images and networks, one text for each; the problem of a head begins with the name of the head"`
-	Findings []finding.Warning `json:"findings,omitempty" doc:"the warnings with their codes, once for all heads that report the same problem; missing up to release 2.1.0"`
+	Findings []finding.Warning `json:"findings,omitempty" doc:"the warnings with their codes, once for all heads that report the same problem"`
 	Advice   []string          `json:"advice" doc:"recommended settings; without an effect on the exit status of luna status --check"`
 	Problems []NodeProblem     `json:"node_problems" doc:"nodes with problems; nodes with the same problem share an entry"`
 	Service  []string          `json:"service" doc:"nodes in service mode: they start a shell instead of an installation"`
@@ -373,7 +373,7 @@ type PackRequest struct {
 	Rebuild  bool `json:"rebuild,omitempty" doc:"build the initrds even if nothing that goes into them has changed"`
 	Verbose  bool `json:"verbose,omitempty" doc:"send the log of dracut also if the build succeeds"`
 
-	Comment string `json:"comment,omitempty" doc:"note about the version: one line of at most 200 characters; heads up to release 2.1.0 ignore it"`
+	Comment string `json:"comment,omitempty" doc:"note about the version: one line of at most 200 characters"`
 
 	Test *TestOptions `json:"test,omitempty" doc:"options for the route tested-pack"`
 }

@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/formats/backup"
-	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/text/bounded"
 	"github.com/clustervision/luna/inventory"
@@ -96,8 +95,7 @@ func (c *Client) request(ctx context.Context, method, path string, in any) (*htt
 	if in != nil {
 		req.Header.Set("Content-Type", kind)
 	}
-	req.Header.Set(oldclient.Header, strconv.Itoa(inventory.FormatVersion))
-	req.Header.Set(oldclient.FeaturesHeader, oldclient.FeatureWarnings)
+	req.Header.Set(FormatHeader, strconv.Itoa(inventory.FormatVersion))
 	if c.Local {
 		req.Header.Set(ReadHeader, ReadLocal)
 	}

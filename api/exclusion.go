@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/internal/text/selection"
 	"github.com/clustervision/luna/inventory"
 )
+
+// WarningHeader is the header of an answer with a warning about the request, as "CODE: text".
+const WarningHeader = "Luna-Warning"
 
 // selectionOf returns the selection of existing nodes in the URL of a request, or "". A new route that follows these forms needs
 // no further code for its warning.
@@ -67,28 +69,13 @@ func checkingExclusions(do http.HandlerFunc) http.HandlerFunc {
 			return
 		}
 		unknown := unknownExclusions(backend(r.Context()).View(), list)
-		if oldclient.ChecksPlainExclusions(r) {
-			unknown = withoutPlainTerms(unknown, list)
-		}
 		if len(unknown) > 0 {
 			text := excludesNothing(unknown)
-			w.Header().Set(oldclient.WarningHeader, selection.UnknownExclusion+": "+text)
-			if isTold := oldclient.Warn(w, r, text); !isTold {
-				r = r.WithContext(context.WithValue(r.Context(), exclusionKey{}, text))
-			}
+			w.Header().Set(WarningHeader, selection.UnknownExclusion+": "+text)
+			r = r.WithContext(context.WithValue(r.Context(), exclusionKey{}, text))
 		}
 		do(w, r)
 	}
-}
-
-// withoutPlainTerms removes the names that a selection excludes by a term of their own.
-func withoutPlainTerms(names []string, list string) []string {
-	terms := selection.Excluded(list)
-	slices.Sort(terms)
-	return slices.DeleteFunc(names, func(name string) bool {
-		_, isTerm := slices.BinarySearch(terms, name)
-		return isTerm
-	})
 }
 
 // addExclusionWarning repeats the warning of checkingExclusions in the answer to a change.

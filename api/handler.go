@@ -20,7 +20,6 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/clustervision/luna/internal/formats/backup"
-	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
@@ -178,7 +177,7 @@ func sharedServer(version string) *server {
 func newServer(version string) *server {
 	setErrorFormat()
 	s := &server{}
-	mux := &routes{ServeMux: http.NewServeMux(), wrap: s.translating}
+	mux := &routes{ServeMux: http.NewServeMux()}
 	s.api, s.mux = humago.New(mux, describe(version)), mux
 	s.cluster()
 	s.credentials()
@@ -204,7 +203,6 @@ func newServer(version string) *server {
 	s.doctor()
 	s.web()
 	reportRoutes(s)
-	oldRoutes(s)
 	return s
 }
 
@@ -220,7 +218,6 @@ func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Re
 			writeError(w, inventory.Errorf(inventory.KindDenied, "", "", "the request comes from a web page of another site: %v", err))
 			return
 		}
-		w.Header().Set(oldclient.FeaturesHeader, oldclient.FeatureWarnings)
 		c := identify(r)
 		a, out := &action{}, &answer{ResponseWriter: w}
 		defer func() {
@@ -250,9 +247,14 @@ func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Re
 				return
 			}
 		}
-		if err := oldclient.Serve(mux, out, r.WithContext(context.WithValue(ctx, callerKey{}, c))); err != nil {
+		format, err := clientFormat(r)
+		if err != nil {
 			writeError(out, inventory.AsError(err))
+			return
 		}
+		ctx = context.WithValue(ctx, formatKey{}, format)
+		ctx = context.WithValue(ctx, callerKey{}, c)
+		mux.ServeHTTP(out, r.WithContext(ctx))
 	})
 }
 
@@ -266,7 +268,7 @@ func (h *servedHead) refresh(ctx context.Context, w http.ResponseWriter, r *http
 		if r.Method != http.MethodGet && c.Role.isCredential() {
 			_ = h.b.Fresh(ctx) // without a leader, the change fails later with a better error
 		}
-		return context.WithValue(ctx, staleKey{}, func(why string) { oldclient.AddStale(w, oneLine(why)) }), false
+		return context.WithValue(ctx, staleKey{}, func(why string) { addStale(w, oneLine(why)) }), false
 	}
 	switch err := h.b.Fresh(ctx).(type) { //nolint:errorlint // a wrapped *inventory.Error is only the cause of a stale state
 	case nil:
@@ -305,6 +307,18 @@ func Stale(ctx context.Context, why string) {
 	if setHeader, ok := ctx.Value(staleKey{}).(func(string)); ok {
 		setHeader(why)
 	}
+}
+
+// addStale adds a text to StaleHeader. Clients read only the first value of the header.
+func addStale(w http.ResponseWriter, text string) {
+	earlier := w.Header().Get(StaleHeader)
+	if strings.Contains(earlier, text) {
+		return // a request can make several changes
+	}
+	if earlier != "" {
+		text = earlier + "; " + text
+	}
+	w.Header().Set(StaleHeader, text)
 }
 
 // needsFreshState reports whether the answer needs the newest state. The status of the head itself and the requests
@@ -371,7 +385,6 @@ func on[I, O any](s *server, min Role, method, path, summary string, do func(ctx
 			return nil, refuse(inventory.Errorf(inventory.KindInvalid, "", "", "this operation has no dry run: nothing was changed"))
 		}
 		out, err := do(ctx, in)
-		addNotices(ctx, out)
 		addExclusionWarning(ctx, out)
 		return out, refuse(err)
 	})

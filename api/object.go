@@ -1,7 +1,6 @@
 package api
 
 import (
-	"encoding/json"
 	"net/netip"
 	"slices"
 	"time"
@@ -21,8 +20,6 @@ type Cluster struct {
 	UUID string `json:"uuid"`
 	inventory.ClusterSettings
 	DHCP []DHCP `json:"dhcp" doc:"networks on which the heads answer DHCP"`
-	// SeedSeconds exists for clients of release e94f7f4.
-	SeedSeconds int `json:"seed_seconds" deprecated:"true" doc:"always 0"`
 }
 
 // DHCP is a network with DHCP service. The range is the pool for unknown machines.
@@ -38,20 +35,11 @@ type Network struct {
 	Length  int    `json:"PREFIX" doc:"prefix length"`
 	Version int    `json:"version" doc:"4 or 6"`
 	inventory.NetworkSettings
-	// The CLI of release e94f7f4 reads the keys "network" and "NETWORK" into one field, so "NETWORK" must come last.
 	Base       string `json:"NETWORK" doc:"base address"`
 	DHCPHolder string `json:"dhcp_holder" doc:"name of the head answering DHCP on the network; empty if no head does"`
 	Leases     int    `json:"leases" doc:"number of leased addresses"`
 	RangeStart string `json:"dhcp_range_start" doc:"first address of the first DHCP range; empty without a range"`
 	RangeEnd   string `json:"dhcp_range_end" doc:"last address of the first DHCP range; empty without a range"`
-}
-
-// UnmarshalJSON also sets RangeStart and RangeEnd, which heads of release 033978d do not send.
-func (n *Network) UnmarshalJSON(b []byte) error {
-	type plain Network
-	err := json.Unmarshal(b, (*plain)(n))
-	n.setFirstRange()
-	return err
 }
 
 func (n *Network) setFirstRange() {
@@ -264,7 +252,7 @@ type Head struct {
 	Version      string            `json:"version"`
 	Joined       time.Time         `json:"joined"`
 	Warnings     []string          `json:"warnings" doc:"problems of the head, one text for each"`
-	Findings     []finding.Warning `json:"findings,omitempty" doc:"the warnings with their codes; missing up to release 2.1.0"`
+	Findings     []finding.Warning `json:"findings,omitempty" doc:"the warnings with their codes"`
 	Drained      bool              `json:"drained" doc:"the head is drained: other heads take over its services"`
 	Witness      bool              `json:"witness" doc:"the head only votes, holds no images and serves no nodes"`
 	Weight       int               `json:"weight" doc:"share of the DHCP networks and polled switches, relative to the weights of the remaining heads"`

@@ -78,8 +78,6 @@ func denied(c Caller, need Role) *inventory.Error {
 type routes struct {
 	*http.ServeMux
 	permissions []Permission
-	// wrap returns the handler for the permitted requests of an operation.
-	wrap func(pattern string, do http.HandlerFunc) http.HandlerFunc
 }
 
 // permit sets the permission of an operation. Call permit before the registration of the operation.
@@ -97,7 +95,7 @@ func (m *routes) HandleFunc(pattern string, do func(http.ResponseWriter, *http.R
 		m.permit(method, path, "Describe the API", RoleReader)
 	}
 	p := m.permissions[at]
-	do = m.wrap(pattern, checkingExclusions(do))
+	do = checkingExclusions(do)
 	m.ServeMux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		c := caller(r.Context())
 		actionOf(r.Context()).begin(pattern, r.PathValue("name"))

@@ -26,7 +26,7 @@ type PowerRequest struct {
 	DryRun    bool          `json:"dry_run,omitempty" doc:"only list the selected nodes and the addresses of their BMCs"`
 
 	Boot       NextBoot `json:"boot,omitzero" doc:"argument of nextboot"`
-	ThenOn     bool     `json:"then_on,omitempty" doc:"with shutdown: after the wait, switch on the machines that have stopped, even if the client has gone. The events of on follow those of shutdown. Heads up to 2.1.0 ignore it"`
+	ThenOn     bool     `json:"then_on,omitempty" doc:"with shutdown: after the wait, switch on the machines that have stopped, even if the client has gone. The events of on follow those of shutdown"`
 	Retry      bool     `json:"retry,omitempty" doc:"send a login that Redfish has refused again at once"`
 	Background bool     `json:"background,omitempty" doc:"never send a login that Redfish has refused again"`
 

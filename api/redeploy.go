@@ -12,9 +12,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/internal/node/canary"
-	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
@@ -53,7 +51,7 @@ type Deployment struct {
 	OldAddress netip.Addr          `json:"old_address,omitzero" doc:"address for SSH until the next boot, if it is another one"`
 	HostKeys   []string            `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
 	ImageKeys  bool                `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage"`
-	Standing   *canary.Standing    `json:"standing,omitempty" doc:"results of earlier rollouts. The field is missing until all heads can store them"`
+	Standing   *canary.Standing    `json:"standing,omitempty" doc:"results of earlier rollouts"`
 
 	Interfaces *nodesync.Interfaces `json:"interfaces,omitempty" doc:"to compare with those of the node; missing if there is nothing to compare"`
 }
@@ -108,23 +106,7 @@ func redeployRoutes(s *server) {
 		if b, ok := b.(TurnBackend); ok {
 			b.AddStandings(inv, all, in.Turns)
 		}
-		all = withStates(ctx, backend(ctx), all)
-		if oldclient.Lacks(ctx, inventory.FormatMaintenance) && !maintenance.NamesOne(in.Name) {
-			for i := range all {
-				all[i].hideMaintenance()
-			}
-		}
-		if oldclient.Lacks(ctx, inventory.FormatStaging) {
-			for _, d := range all {
-				d.warnOfDraft()
-			}
-		}
-		if oldclient.Lacks(ctx, inventory.FormatFailedVersions) {
-			for i := range all {
-				all[i].adaptToFormatNine()
-			}
-		}
-		return &body[[]Deployment]{all}, nil
+		return &body[[]Deployment]{withStates(ctx, backend(ctx), all)}, nil
 	})
 	redeployRoute(s, RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, b RedeployBackend, in *named) (*body[Kexec], error) {
 		n, ok := backend(ctx).View().Node(in.Name)
@@ -163,39 +145,6 @@ func redeployRoutes(s *server) {
 			_, _ = io.Copy(ctx.BodyWriter(), f) // the client notices missing bytes
 		}}, nil
 	})
-}
-
-// warnOfDraft tells a client that cannot try a draft why the nodes do not get it.
-func (d Deployment) warnOfDraft() {
-	if s := d.Standing; s != nil && s.Unpromoted != "" {
-		s.Warnings = append(s.Warnings, "version "+s.Unpromoted+" is not promoted, and this luna is too old to try it: use the luna of a head")
-	}
-}
-
-// hideMaintenance makes a client that knows no maintenance skip such a node.
-func (d *Deployment) hideMaintenance() {
-	if d.State.Maintenance == "" {
-		return
-	}
-	d.Service = true
-	d.LocalBoot = false
-	if s := d.Standing; s != nil {
-		s.Warnings = append(s.Warnings, d.State.Name+": "+maintenance.Skipped(d.State.Maintenance)+", which this luna calls service mode")
-	}
-}
-
-// adaptToFormatNine describes a node for a client that knows neither failed versions nor unknown ones.
-func (d *Deployment) adaptToFormatNine() {
-	if d.Standing == nil {
-		return
-	}
-	if d.State.Version == "" { // otherwise the client would restart each node after a restore
-		d.State.Version = d.Standing.Restored
-	}
-	if d.Standing.Withheld != "" && d.State.Version == d.Wanted { // otherwise the client would call the node current
-		d.Refusal = "version " + d.Standing.Withheld + " has failed: luna status names its canaries"
-		d.State.Outdated = false
-	}
 }
 
 // withStates completes the field State, which has only the name of the node.

@@ -197,7 +197,7 @@ func (c *Client) Report(ctx context.Context, names string) (Report, error) {
 	return fetch[Report](ctx, c, "GET", "/v1/report?names="+url.QueryEscape(names), nil)
 }
 
-// ReducedReport is like Report, for older heads and for the role reader. The client does not know the secrets, so the result has no free text.
+// ReducedReport is like Report, for the role reader, and for a head whose report fails. The client does not know the secrets, so the result has no free text.
 func (c *Client) ReducedReport(ctx context.Context, names string) Report {
 	ctx, cancel := context.WithTimeout(ctx, reportTime)
 	defer cancel()

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/formats/e94f7f4"
-	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -112,27 +111,20 @@ func documentRoutes(s *server) {
 		if in.Object != "" && !d.Only(in.Object, in.Name) {
 			return nil, inventory.NotFound(in.Object, in.Name)
 		}
-		oldclient.Exported(ctx, inv, in.Object, in.Name)
 		return &body[inventory.Document]{d}, nil
 	})
 	on(s, RoleAdmin, "POST", "/v1/document", "Apply a document; if one change is refused, nothing is changed", func(ctx context.Context, in *struct {
 		Mode    string          `query:"mode" enum:",replace,prune,add,change,delete,absent" doc:"empty: add new objects and change existing objects; replace: also delete the interfaces and connections of the groups and otherdevs in the document, if missing in the document; prune: also delete all objects missing in the document; add: no object may exist before; change: every object must exist before; delete: delete the objects, and every object must exist before; absent: delete the objects, and ignore missing objects"`
-		Prune   string          `query:"prune" enum:"true,false,1,0" deprecated:"true" doc:"true: the same as mode=prune; false: the same as mode=replace"`
 		RawBody json.RawMessage `contentType:"application/json"`
 	},
 	) (*body[Written], error) {
-		mode, err := modeOf(in.Mode, in.Prune)
-		if err != nil {
-			return nil, err
-		}
+		mode := inventory.Mode(in.Mode)
 		var d inventory.Document
 		if err := readDocument(e94f7f4.Document(in.RawBody), &d); err != nil {
 			return nil, err
 		}
 		in.RawBody = nil // has 50 MB for 100,000 nodes
-		if err := oldclient.Complete(ctx, &d, mode, backend(ctx)); err != nil {
-			return nil, err
-		}
+		keepUnknown(ctx, &d, mode)
 		return s.write(ctx, inventory.Apply{Document: d, Mode: mode})
 	})
 	describeBody[inventory.Document](s, "/v1/document")

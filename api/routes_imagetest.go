@@ -76,8 +76,7 @@ const (
 	TestFailed  = "failed"
 )
 
-// testJobs registers the jobs with a test. Pack and import have routes of their own, because an older head would ignore the
-// field test, and publish the version.
+// testJobs registers the jobs with a test.
 func testJobs(s *server) {
 	job(s, RoleAdmin, "/v1/osimages/{name}/test", "Boot a version of an osimage in a virtual machine on this head",
 		func(ctx context.Context, by inventory.Asker, image string, r TestRequest, progress func(JobEvent)) error {

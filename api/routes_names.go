@@ -27,7 +27,7 @@ func nameRoutes(s *server) {
 	})
 }
 
-// NodeNames returns the names and the tags of all nodes. Heads before release 2.2.0 answer with [inventory.KindNotFound].
+// NodeNames returns the names and the tags of all nodes.
 func (c *Client) NodeNames(ctx context.Context) (NodeNames, error) {
 	return fetch[NodeNames](ctx, c, "GET", "/v1/node-names", nil)
 }

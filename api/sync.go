@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/maintenance"
@@ -106,9 +105,6 @@ func syncRoutes(s *server) {
 	) (*body[nodesync.Setups], error) {
 		reveal(ctx, true)
 		setups, err := collect(ctx, in.Name)
-		if oldclient.Predates(ctx, inventory.FormatAccountDates) {
-			nodesync.WithoutDates(setups, time.Now())
-		}
 		return &body[nodesync.Setups]{setups}, err
 	})
 	job(s, RoleAdmin, "/v1/nodes/{name}/sync", "Give running nodes their files and accounts, with the SSH keys of root on this head",

@@ -52,12 +52,7 @@ func turnRoutes(s *server) {
 	})
 }
 
-// DeploymentsForTurns is [Client.Deployments] for a caller that restarts a node only with a turn.
-func (c *Client) DeploymentsForTurns(ctx context.Context, nodes string, kexec bool) ([]Deployment, error) {
-	return c.DeploymentsFor(ctx, nodes, kexec, inventory.Aim{})
-}
-
-// DeploymentsFor is [Client.DeploymentsForTurns] with the versions of a rollout. Heads up to release 2.1.0 accept only the zero Aim.
+// DeploymentsFor is [Client.Deployments] for a rollout, which restarts a node only with a turn, and aims at its own versions.
 func (c *Client) DeploymentsFor(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]Deployment, error) {
 	query := url.Values{"turns": {"true"}, "kexec": {strconv.FormatBool(kexec)}}
 	if aim.Drafts || aim.Kept != nil {

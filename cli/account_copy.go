@@ -251,13 +251,8 @@ func (c *accountCopy) copyLogin(name string, withPassword bool) {
 		return
 	}
 	fields := c.of(name)
-	// Heads of format 8 refuse these fields, also without a value.
-	if login.Expires != "" || c.present[name].Expires != nil {
-		fields["expires"] = login.Expires
-	}
-	if login.Aging != "" || c.present[name].Aging != nil {
-		fields["aging"] = login.Aging
-	}
+	fields["expires"] = login.Expires
+	fields["aging"] = login.Aging
 	end := c.present[name].Expires
 	hadExpired := end != nil && *end <= time.Now().Format(time.DateOnly)
 	if hadExpired && !login.Expired {

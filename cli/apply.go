@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -69,10 +68,6 @@ masked.`,
 	f.StringVarP(&file, "file", "f", "", "output file (default stdout)")
 	f.VarP(choice{&format, []string{view.FormatYAML, view.FormatJSON}}, "output", "o", "format of the file")
 	f.BoolVar(&secrets, "secrets", false, "export passwords, SNMP communities and secret files in plain text")
-	f.Bool("no-secrets", false, "the default")
-	if err := f.MarkHidden("no-secrets"); err != nil {
-		panic(err) // the option was declared above
-	}
 	return c
 }
 
@@ -249,9 +244,6 @@ func stayingObjects(ctx context.Context, s *session, d *input.Document, changes 
 	for _, of := range inventory.Sections {
 		if of.Object != "node" { // the groups have the number of the nodes
 			all, err := listObjects(ctx, s.Client, of.Object)
-			if errors.Is(err, inventory.ErrNotFound) {
-				continue // the head is older than this type
-			}
 			if err != nil {
 				return "", err
 			}

@@ -39,7 +39,7 @@ func (ch *fieldChanges) assign(text string) error {
 		return nil
 	}
 	isAddress := isAddressValue(value) && sign == "" && ch.object == "node"
-	meansInterface := isAddress && yieldsToInterface(field)
+	meansInterface := isAddress && input.YieldsToInterface(field)
 	if !ok || len(sign) > 1 || meansInterface {
 		return ch.assignInside(fieldOfKey(ch.object, base), sign, value)
 	}
@@ -153,13 +153,10 @@ func isAddressValue(value string) bool {
 	return err == nil
 }
 
-// yieldsToInterface reports whether a field is newer than release 2.1.0, so that a site may have an interface with its name.
-func yieldsToInterface(f inventory.Field) bool { return f.Since >= inventory.FormatMaintenance }
-
 // reservedKeys returns the names of the fields that never stand for an interface.
 func reservedKeys(object string) (names []string) {
 	for _, f := range settableFields(object) {
-		if !yieldsToInterface(f) {
+		if !input.YieldsToInterface(f) {
 			names = append(names, f.Name)
 		}
 	}

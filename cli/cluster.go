@@ -7,9 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/formats/e94f7f4"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -83,23 +81,14 @@ func clusterShow(a *app) *cobra.Command {
 }
 
 func clusterSet(a *app) *cobra.Command {
-	c := a.editCommand(&cobra.Command{
+	return a.editCommand(&cobra.Command{
 		Use:   "set KEY=VALUE...",
 		Short: "Change the settings of the cluster",
 		Long: `Change the settings of the cluster. If one value is refused, nothing is changed.
 ` + aboutAssignments("cluster"),
 		Example: `  luna cluster set nodeprefix=gpu nodedigits=4
   luna cluster set dns_forwarders=10.30.255.1,10.30.255.2`,
-	}, "cluster", "", func(_ context.Context, s *session, _ *fieldChanges) error {
-		if s.given("seed_seconds") {
-			notices(s, []string{e94f7f4.SeedNotice})
-		}
-		return nil
-	})
-	c.Flags().Int("seed_seconds", 0, "no effect, kept for older scripts")
-	syntax12.Modern(c, "seed_seconds")
-	c.Flag("seed_seconds").Hidden = true
-	return c
+	}, "cluster", "", nil)
 }
 
 func clusterDelete(a *app) *cobra.Command {

@@ -158,7 +158,7 @@ the head can run the command.`,
 				return err
 			}
 			s.Stale = nil                          // the command is meant for a head without a quorum
-			warnings, _ := s.RecoveryWarnings(ctx) // older heads lack the route, and the last resort must not depend on it
+			warnings, _ := s.RecoveryWarnings(ctx) // the last resort must not depend on this request
 			if s.DryRun {
 				for _, text := range warnings {
 					s.note("after a recovery, %s", text)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"io"
 	"maps"
 	"reflect"
@@ -16,7 +15,6 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
 	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/inventory"
 )
 
 // This file finds the candidates for shell completion. completion.go prints the scripts for the
@@ -254,7 +252,7 @@ func prefixed(prefix string) func([]string, error) ([]string, error) {
 // objectNames returns the names of all objects of a type.
 func objectNames(ctx context.Context, c *api.Client, object string) ([]string, error) {
 	if object == "node" {
-		nodes, err := nodeNames(ctx, c)
+		nodes, err := c.NodeNames(ctx)
 		return nodes.Names, err
 	}
 	list, err := listObjects(ctx, c, object)
@@ -299,22 +297,8 @@ func listObjects(ctx context.Context, c *api.Client, object string) (any, error)
 
 // tagNames returns the tags of all nodes.
 func tagNames(ctx context.Context, c *api.Client) ([]string, error) {
-	nodes, err := nodeNames(ctx, c)
+	nodes, err := c.NodeNames(ctx)
 	return nodes.Tags, err
-}
-
-// nodeNames returns the names and the tags of all nodes. An older head can only send the whole nodes.
-func nodeNames(ctx context.Context, c *api.Client) (api.NodeNames, error) {
-	all, err := c.NodeNames(ctx)
-	if !errors.Is(err, inventory.ErrNotFound) {
-		return all, err
-	}
-	nodes, err := c.Nodes(ctx, "")
-	for _, n := range nodes {
-		all.Names = append(all.Names, n.Name)
-		all.Tags = append(all.Tags, n.Tags...)
-	}
-	return all, err
 }
 
 // interfaceNames returns the interfaces of the named nodes or group. Without a name interfaceNames

@@ -2,14 +2,8 @@ package cli
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"net"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
 	"net/netip"
-	"net/url"
 	"strings"
 	"testing"
 
@@ -229,32 +223,6 @@ func TestComplete(t *testing.T) {
 	}
 	if words, _ := completeLine(t, "luna "); !strings.Contains(words, "cluster") || strings.Contains(words, "lpower") || strings.Contains(words, "docs") {
 		t.Errorf("the first word: %q", words)
-	}
-}
-
-// TestCompleteWithOlderHead verifies the names and tags from a head that has no list of names.
-func TestCompleteWithOlderHead(t *testing.T) {
-	socket := strings.TrimPrefix(populatedHead(t), "unix://")
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: "head"})
-	proxy.Transport = &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", socket)
-	}}
-	routes := http.NewServeMux()
-	routes.Handle("/", proxy)
-	routes.Handle("/v1/node-names", http.NotFoundHandler())
-	older := httptest.NewUnstartedServer(routes)
-	older.Listener.Close()
-	var err error
-	if older.Listener, err = net.Listen("unix", socket+"-older"); err != nil {
-		t.Fatal(err)
-	}
-	older.Start()
-	defer older.Close()
-	t.Setenv("LUNA_SERVER", "unix://"+socket+"-older")
-	for line, want := range map[string]string{"luna node show no": "node001 node002 node003", "luna node show @": "@gpu @rack1"} {
-		if got, _ := completeLine(t, line); got != want {
-			t.Errorf("%s: %q, want %q", line, got, want)
-		}
 	}
 }
 

@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/netguard"
 )
@@ -38,7 +37,7 @@ func (a *app) connect(stderr io.Writer) (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &transport{http: &http.Transport{DisableCompression: true}, server: server, timeout: a.timeout, checked: new(atomic.Bool), headWarns: new(atomic.Bool)}
+	t := &transport{http: &http.Transport{DisableCompression: true}, server: server, timeout: a.timeout, checked: new(atomic.Bool)}
 	if a.debug {
 		t.log = slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
@@ -131,10 +130,8 @@ type transport struct {
 	log     *slog.Logger  // nil without --debug
 	// starting is the maximum time until the local agent opens its socket.
 	starting time.Duration
-	checked  *atomic.Bool // see checkRelease
-	// headWarns is true if the last answer came from a head that warns about requests.
-	headWarns *atomic.Bool
-	warnings  *requestWarnings // nil outside a session
+	checked  *atomic.Bool     // see checkRelease
+	warnings *requestWarnings // nil outside a session
 }
 
 // agentStart is the time that the first commands on a new head wait for the agent. Scripts run
@@ -190,11 +187,10 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (t *transport) readWarnings(h http.Header) {
-	t.headWarns.Store(oldclient.KnowsWarnings(h))
 	if t.warnings == nil {
 		return
 	}
-	for _, value := range h.Values(oldclient.WarningHeader) {
+	for _, value := range h.Values(api.WarningHeader) {
 		code, text, _ := strings.Cut(value, ": ")
 		t.warnings.add(code, text)
 	}

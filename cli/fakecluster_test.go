@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -121,7 +122,8 @@ func (h *testHead) Status(ctx context.Context) (api.ClusterStatus, error) {
 		s.Heads[0].Leader = false
 		s.Images[0].Heads, s.Images[0].Missing = []string{"h1"}, []string{"h2"}
 		s.Images[1].Version, s.Images[1].Heads = "", []string{}
-		s.Warnings = []string{"h2: does not answer since 2026-01-02 15:04:05", "h1: the disk \x1b[31mis full"}
+		s.Findings = finding.Each("warning", "h2: does not answer since 2026-01-02 15:04:05", "h1: the disk \x1b[31mis full")
+		s.Warnings = finding.Texts(s.Findings)
 		s.Nodes = api.NodeCounts{Total: 512, Booting: 1, Failed: 499, Stalled: 1, Booted: 9, Service: 1, Silent: 1}
 		s.Service = []string{"node012", "node011"}
 		s.Problems = []api.NodeProblem{{Kind: nodestate.Failed, Stage: "install.partscript", Reason: "no /dev/nvme0n1\x1b[2J\u202e"}, {Kind: nodestate.Stalled, Stage: "boot.request", Reason: "no report for 7m0s", Nodes: []string{"node003"}}}

@@ -111,7 +111,7 @@ func (h *testHead) Forwarded(context.Context, []byte) (api.Applied, error) {
 func (h *testHead) Self(context.Context) (api.HeadStatus, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s := api.HeadStatus{Name: "h1", Warnings: []string{}, Progress: map[string]nodestate.Progress{}}
+	s := api.HeadStatus{Name: "h1", Format: inventory.FormatVersion, Warnings: []string{}, Progress: map[string]nodestate.Progress{}}
 	if _, ok := h.machine.View().Cluster(); ok {
 		s.Member, s.Leader, s.AppliedIndex, s.CommitIndex = true, "h1", h.index, h.index
 	}

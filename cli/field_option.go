@@ -31,7 +31,7 @@ func (ch *fieldChanges) declare(c *cobra.Command, except ...string) {
 		switch {
 		case field.Text == "long" && ch.edits:
 			f.NoOptDefVal = withoutText
-		case field.Text == "long", field.Kind() == "list", field.Since >= inventory.FormatMaintenance: // the abbreviations of releases without these options stay unique
+		case field.Text == "long", field.Kind() == "list":
 			syntax12.Exact(c, field.Name)
 			old = false
 		}

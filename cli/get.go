@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
@@ -172,7 +173,7 @@ func objectsNamed(ctx context.Context, s *session, object string, keys []string)
 // valueAt returns the value of a key in the JSON of an object: a field, an interface, a field of an interface, or a connection.
 func valueAt(object string, fields map[string]any, key string) (any, bool) {
 	interfaces, _ := fields["interfaces"].(map[string]any)
-	if field, isField := findField(object, key); isField && yieldsToInterface(field) && interfaces[key] != nil {
+	if field, isField := findField(object, key); isField && input.YieldsToInterface(field) && interfaces[key] != nil {
 		return interfaces[key], true
 	}
 	if v, ok := fields[key]; ok || slices.Contains(fieldNames(object), key) {

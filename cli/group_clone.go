@@ -80,7 +80,7 @@ func copiesOfFiles(ctx context.Context, s *session, to string) (inventory.Object
 }
 
 func warnLeftOut(ctx context.Context, s *session, to string) {
-	files, _ := groupFiles(ctx, s) // the group exists by now, and the heads of the first release have no files
+	files, _ := groupFiles(ctx, s) // the group exists by now, so an error must not fail the command
 	var paths []string
 	for _, f := range files {
 		paths = append(paths, f.Path)

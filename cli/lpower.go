@@ -100,7 +100,6 @@ does not exist.
 				p.Timeout = a.timeout
 			}
 			s.name = selection
-			s.askOlderHead(ctx)
 			return p.run(ctx, s, selection)
 		}),
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -98,7 +97,7 @@ func addressOwners(ctx context.Context, s *session, n api.Network) (map[netip.Ad
 		put(a, "")
 	}
 	old, err := s.ReservedAddresses(ctx)
-	if err != nil && !errors.Is(err, inventory.ErrNotFound) { // an older head has none
+	if err != nil {
 		return nil, err
 	}
 	for _, r := range old {

@@ -201,8 +201,7 @@ boots with UEFI.
 	return c
 }
 
-// refreshBMCFacts gives the nodes the newest facts of their BMCs. After an error, such as from a head of an older release, the
-// nodes keep the stored facts.
+// refreshBMCFacts gives the nodes the newest facts of their BMCs. After an error, the nodes keep the stored facts.
 func refreshBMCFacts(ctx context.Context, s *session, nodes []api.Node) {
 	facts, _ := s.BMCFacts(ctx, s.name)
 	for i, n := range nodes {

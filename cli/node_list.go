@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -169,7 +168,7 @@ type statesFunc = func(ctx context.Context, names string) ([]nodestate.NodeState
 // withStates adds the present states to the nodes of the command.
 func withStates(ctx context.Context, s *session, nodes []api.Node, method statesFunc) ([]view.Node, error) {
 	states, err := method(ctx, s.name)
-	if err != nil && !errors.Is(err, inventory.ErrNotFound) { // the first release has no states
+	if err != nil {
 		return nil, err
 	}
 	return joinStates(nodes, states), nil

@@ -10,7 +10,6 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/inventory"
 )
 
 func osimageDiff(a *app) *cobra.Command {
@@ -113,14 +112,4 @@ func withOperands(a *app, c *cobra.Command, count int, run func(context.Context,
 func cutName(args []string) (name, rest []string) {
 	end := min(1, len(args))
 	return args[:end], args[end:]
-}
-
-// warnOfLostComment warns if the head is so old that it has ignored the comment of a build. A newer head warns by itself.
-func warnOfLostComment(ctx context.Context, s *session, comment string) {
-	if comment == "" {
-		return
-	}
-	if head, err := s.Self(ctx); err == nil && head.Format < inventory.FormatVersionContents {
-		s.warn("the comment is not stored, because head '%s' has an older release of Luna: upgrade all heads, and build again with the comment", head.Name)
-	}
 }

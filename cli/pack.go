@@ -13,7 +13,6 @@ import (
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/text/plural"
-	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -64,7 +63,6 @@ has built that version, the command publishes nothing without --force.`,
 			if err != nil {
 				return err
 			}
-			warnOfLostComment(ctx, s, r.Comment)
 			if wait {
 				err = waitReplicated(ctx, s, version)
 			}
@@ -151,7 +149,7 @@ func warningsAbout(version string, heads []api.Head) string {
 	var text strings.Builder
 	for _, h := range heads {
 		for _, warning := range h.Warnings {
-			if released.IsAboutVersion(warning, version) {
+			if strings.Contains(warning, version) {
 				fmt.Fprintf(&text, " (%s: %s)", h.Name, warning)
 			}
 		}

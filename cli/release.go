@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/clustervision/luna/internal/formats/e94f7f4"
 	"github.com/clustervision/luna/internal/text/bounded"
 	"github.com/clustervision/luna/inventory"
 )
@@ -13,8 +12,8 @@ import (
 // maxHeadStatus limits the answer that checkRelease reads, in bytes.
 const maxHeadStatus = 16 << 20
 
-// checkRelease refuses a request to a head of release e94f7f4. Such a head ignores unknown parameters, for example the role of
-// a credential, and its answers lack fields. A backup is possible, because the migration needs a backup.
+// checkRelease refuses a request to a head from before the previous release. It asks before the first request, because such a head
+// would make a change without the parts that it does not know. A backup is possible, because an upgrade begins with one.
 func (t *transport) checkRelease(r *http.Request) error {
 	if r.URL.Path == "/v1/backup" || t.checked.Load() {
 		return nil
@@ -36,9 +35,18 @@ func (t *transport) checkRelease(r *http.Request) error {
 		Name   string
 		Format int
 	}
-	if json.Unmarshal(b, &head) == nil && head.Format == e94f7f4.Format {
-		return inventory.Errorf(inventory.KindRefused, "head", head.Name, "head '%s' runs release e94f7f4 of Luna, and this program can only make a backup there: use the program luna of that release, or migrate the cluster as docs/from-e94f7f4.md describes", head.Name)
+	isStatus := json.Unmarshal(b, &head) == nil && head.Format > 0 // otherwise the request itself gets the error
+	if isStatus && head.Format < inventory.PreviousFormat {
+		return oldHeadError(head.Name, head.Format)
 	}
 	t.checked.Store(true)
 	return nil
+}
+
+func oldHeadError(name string, format int) error {
+	wayOut := "stop the agents of all heads, install this release on each, and start them again"
+	if format == inventory.ObsoleteFormat {
+		wayOut = "its release is e94f7f4, so restore that backup on a head with this release"
+	}
+	return refusef("head", name, "the agent of head '%s' is older than release 2.2.0, and this luna can only make a backup there: %s (see docs/upgrade.md)", name, wayOut)
 }

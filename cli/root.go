@@ -152,12 +152,16 @@ func (a *app) do(fn func(ctx context.Context, s *session) error) func(*cobra.Com
 		s.checkStyle()
 		s.DryRun = a.dryRun
 		var warned sync.Once
-		s.Stale = func(reason string) { warned.Do(func() { s.warn("%s", reason) }) }
-		s.transport().warnings = &requestWarnings{print: func(text string) { s.warn("%s", text) }, codes: map[string]string{}}
+		warnings := &requestWarnings{print: func(text string) { s.warn("%s", text) }, codes: map[string]string{}}
+		s.transport().warnings = warnings
+		s.Stale = func(reason string) {
+			if !warnings.hasText(reason) { // a head of the previous release repeats a warning there
+				warned.Do(func() { s.warn("%s", reason) })
+			}
+		}
 		s.Wrote = func(w api.Written) { s.wrote = append(s.wrote, w) }
 		return orInterrupted(cmd.Context(), func() error {
 			defer s.tellChanges()
-			s.askOlderHead(cmd.Context())
 			err := fn(cmd.Context(), s)
 			s.explain(cmd.Context(), err)
 			return strayArgument(cmd, args, err)

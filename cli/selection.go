@@ -14,7 +14,6 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
-	"github.com/clustervision/luna/internal/text/selection"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -78,32 +77,6 @@ func (w *requestWarnings) hasCode(code string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Contains(slices.Collect(maps.Values(w.codes)), code)
-}
-
-// askOlderHead gets the warning about unknown exclusions from a head of 2.1.0 or earlier, which sends none. Such a head still
-// evaluates each excluded term: it refuses to list the term, and names its first unknown node.
-func (s *session) askOlderHead(ctx context.Context) {
-	const most = 20 // more are not typed by hand
-	terms := selection.Excluded(s.name)
-	if !selectsNodes(s.cmd) || terms == nil {
-		return
-	}
-	if _, err := s.Self(ctx); err != nil || s.transport().headWarns.Load() {
-		return // the command itself reports an error
-	}
-	var unknown []string
-	for _, term := range terms[:min(len(terms), most)] {
-		_, err := s.NodesNamed(ctx, term)
-		if e, isMissing := missingNode(err); isMissing {
-			unknown = append(unknown, e.Name)
-		}
-	}
-	if unknown == nil {
-		return
-	}
-	if _, err := s.NodesNamed(ctx, s.name); err == nil { // a pattern or an address without a node is an error, and needs no warning
-		s.transport().warnings.add(selection.UnknownExclusion, selection.ExcludesNothing(inventory.CompressHostlist(unknown), len(unknown)))
-	}
 }
 
 // missingNode returns the error if it says that a node does not exist.

@@ -32,7 +32,7 @@ func isPlain(cmd *cobra.Command, stream io.Writer) bool {
 
 func isStyle(format string) bool { return format == view.FormatPlain || format == view.FormatTable }
 
-// checkStyle warns about an unknown style. It is no error, because an older script may use the variable for its own purpose.
+// checkStyle warns about an unknown style. It is no error, because a script may use the variable for its own purpose.
 func (s *session) checkStyle() {
 	if style := os.Getenv(styleVariable); style != "" && !isStyle(style) {
 		s.warn("%s=%s is ignored: the variable takes plain or table, and -o selects JSON or YAML", styleVariable, style)

@@ -39,7 +39,7 @@ the switch does not have, and the names of ports that are set by number.`,
 func switchesWithPorts(ctx context.Context, s *session) ([]api.Switch, error) {
 	switches, err := switchesNamed(ctx, s)
 	for _, w := range switches {
-		ports, _ := s.NodePorts(ctx, w.Name) // older heads lack the route
+		ports, _ := s.NodePorts(ctx, w.Name) // the notices are not worth an error
 		for _, p := range ports {
 			if text := p.Notice(); text != "" {
 				notices(s, []string{text})

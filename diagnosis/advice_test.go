@@ -100,7 +100,7 @@ func TestUndoNamesTheErasure(t *testing.T) {
 	}
 }
 
-// Each warning of an older head has its code. With the code, its words do not matter.
+// The code of a warning decides, and its words do not matter.
 func TestWordsOfWarningsDoNotMatter(t *testing.T) {
 	compared := 0
 	for _, c := range scenes {
@@ -108,11 +108,11 @@ func TestWordsOfWarningsDoNotMatter(t *testing.T) {
 		if c.facts != nil {
 			c.facts(&probe)
 		}
-		if probe.Cluster.Warnings == nil || c.rule == "warning" {
+		if probe.Cluster.Findings == nil || c.rule == "warning" {
 			continue
 		}
 		want := ruleFor(t, c.rule, c.findings(t))
-		reworded := finding.OfCluster(nil, probe.Cluster.Warnings)
+		reworded := slices.Clone(probe.Cluster.Findings)
 		reworded[0].Text = "something else"
 		c.facts = func(f *Facts) { f.Cluster.Findings = reworded }
 		got := ruleFor(t, c.rule, c.findings(t))

@@ -152,8 +152,8 @@ func refusesPort22(consoleLines ...string) func(*Facts) {
 	}
 }
 
-func warning(text string) func(*Facts) {
-	return func(f *Facts) { f.Cluster.Warnings = []string{text} }
+func warning(w finding.Warning) func(*Facts) {
+	return func(f *Facts) { f.Cluster.Findings = []finding.Warning{w} }
 }
 
 func lowLimit(f *Facts) {
@@ -303,29 +303,30 @@ var scenes = []scene{
 	}},
 	{rule: "old-version", state: nodestate.Up},
 	{rule: "unknown-machine", state: nodestate.Up, facts: stranger("3c:ec:ef:12:34:56")},
-	{rule: "no-quorum", state: nodestate.Up, facts: warning("there is no leader, so nothing can be changed: 2 of 3 voters do not answer")},
-	{rule: "head-failed", state: nodestate.Up, facts: warning("h2: does not answer since 2026-01-02 14:00:00")},
-	{rule: "head-cut-off", state: nodestate.Up, facts: warning("h2: has no contact to a leader for 70 s: it accepts no changes, and still boots known nodes")},
-	{rule: "head-address", state: nodestate.Up, facts: warning("h2: address: no active interface has the address 10.30.255.252 of this head")},
-	{rule: "head-moved", state: nodestate.Up, facts: warning("h2: address: this head has moved from 10.30.255.252 to 10.40.255.252, and has found no leader since")},
-	{rule: "head-clock", state: nodestate.Up, facts: warning("h2: its clock is 2h0m0s ahead of the other heads: synchronize it (NTP)")},
-	{rule: "head-disk", state: nodestate.Up, facts: warning("h2: the disk of /var/lib/luna is 97 % full, 812 MiB are free: make room")},
+	{rule: "no-quorum", state: nodestate.Up, facts: warning(finding.NoQuorum.New("there is no leader, so nothing can be changed: 2 of 3 voters do not answer", finding.Subjects{"reason": "2 of 3 voters do not answer"}))},
+	{rule: "head-failed", state: nodestate.Up, facts: warning(finding.HeadFailed.New("h2: does not answer since 2026-01-02 14:00:00", finding.Subjects{"head": "h2"}))},
+	{rule: "head-cut-off", state: nodestate.Up, facts: warning(finding.HeadCutOff.New("h2: has no contact to a leader for 70 s: it accepts no changes, and still boots known nodes", finding.Subjects{"head": "h2"}))},
+	{rule: "head-address", state: nodestate.Up, facts: warning(finding.HeadAddress.New("h2: address: no active interface has the address 10.30.255.252 of this head", finding.Subjects{"head": "h2", "address": "10.30.255.252"}))},
+	{rule: "head-moved", state: nodestate.Up, facts: warning(finding.HeadMoved.New("h2: address: this head has moved from 10.30.255.252 to 10.40.255.252, and has found no leader since", finding.Subjects{"head": "h2", "old": "10.30.255.252", "address": "10.40.255.252"}))},
+	{rule: "head-clock", state: nodestate.Up, facts: warning(finding.HeadClock.New("h2: its clock is 2h0m0s ahead of the other heads: synchronize it (NTP)", finding.Subjects{"head": "h2"}))},
+	{rule: "head-disk", state: nodestate.Up, facts: warning(finding.HeadDisk.New("h2: the disk of /var/lib/luna is 97 % full, 812 MiB are free: make room", finding.Subjects{"head": "h2", "path": "/var/lib/luna"}))},
 	{rule: "image-lost", state: nodestate.Up, facts: func(f *Facts) {
-		const text = ": 0123456789abcdef: no head holds it any more (its file is gone): nodes cannot boot it: run `luna osimage pack compute` on the head that has the image directory"
-		f.Cluster.Warnings = []string{"h1" + text, "h2" + text}
+		const text = "0123456789abcdef: no head holds it any more (its file is gone): nodes cannot boot it: run `luna osimage pack compute` on the head that has the image directory"
+		lost := finding.ImageLost.New(text, finding.Subjects{"image": "compute"})
+		f.Cluster.Findings = []finding.Warning{finding.From("h1", lost), finding.From("h2", lost)}
 	}},
 	{rule: "no-route", reports: dhcpOnly, events: []api.Event{offer, {Type: api.EventFile, File: "undionly.kpxe", Size: 74213, Failed: true, Message: "sendto: network is unreachable"}}},
-	{rule: "no-route", reports: dhcpOnly, events: []api.Event{offer}, facts: warning("h1: no route leads to network 'cluster' (10.30.0.0/16), so the head cannot send files to its machines")},
-	{rule: "head-has-node-address", state: nodestate.Up, facts: warning("head 'h2' has the address 10.30.0.1, which belongs to node 'node001'. DHCP does not give out this address")},
-	{rule: "head-has-device-address", state: nodestate.Up, facts: warning("head 'h2' has the address 10.31.0.5, which belongs to switch 'sw1'. DHCP does not give out this address")},
-	{rule: "node-address-conflict", state: nodestate.Up, selected: []string{"node001"}, facts: warning("h1: several machines answer for the address 10.30.0.1 of node 'node001': 52:54:00:00:00:01, 52:54:00:00:00:99")},
-	{rule: "head-address-conflict", state: nodestate.Up, facts: warning("h1: another machine answers for the address 10.30.255.254 of head 'h1': 52:54:00:00:00:99")},
-	{rule: "head-netmask", state: nodestate.Up, facts: warning("head 'h1' has the address 10.30.255.254/8, but network 'cluster' is 10.30.0.0/16. Nodes boot")},
+	{rule: "no-route", reports: dhcpOnly, events: []api.Event{offer}, facts: warning(finding.NoRoute.New("h1: no route leads to network 'cluster' (10.30.0.0/16), so the head cannot send files to its machines", finding.Subjects{"head": "h1", "network": "cluster", "prefix": "10.30.0.0/16"}))},
+	{rule: "head-has-node-address", state: nodestate.Up, facts: warning(finding.HeadHasNodeAddress.New("head 'h2' has the address 10.30.0.1, which belongs to node 'node001'. DHCP does not give out this address", finding.Subjects{"head": "h2", "address": "10.30.0.1", "name": "node001"}))},
+	{rule: "head-has-device-address", state: nodestate.Up, facts: warning(finding.HeadHasDeviceAddress.New("head 'h2' has the address 10.31.0.5, which belongs to switch 'sw1'. DHCP does not give out this address", finding.Subjects{"head": "h2", "address": "10.31.0.5", "device": "switch 'sw1'"}))},
+	{rule: "node-address-conflict", state: nodestate.Up, selected: []string{"node001"}, facts: warning(finding.NodeAddressConflict.New("h1: several machines answer for the address 10.30.0.1 of node 'node001': 52:54:00:00:00:01, 52:54:00:00:00:99", finding.Subjects{"address": "10.30.0.1", "name": "node001", "macs": "52:54:00:00:00:01, 52:54:00:00:00:99"}))},
+	{rule: "head-address-conflict", state: nodestate.Up, facts: warning(finding.HeadAddressConflict.New("h1: another machine answers for the address 10.30.255.254 of head 'h1': 52:54:00:00:00:99", finding.Subjects{"address": "10.30.255.254", "head": "h1", "macs": "52:54:00:00:00:99"}))},
+	{rule: "head-netmask", state: nodestate.Up, facts: warning(finding.HeadNetmask.New("head 'h1' has the address 10.30.255.254/8, but network 'cluster' is 10.30.0.0/16. Nodes boot", finding.Subjects{"head": "h1", "address": "10.30.255.254/8", "network": "cluster", "prefix": "10.30.0.0/16"}))},
 	{rule: "kernel-limit", state: nodestate.Up, facts: lowLimit},
-	{rule: "router-not-managed", state: nodestate.Up, facts: warning("h1: router on eth0: the IPv6 router fe80::1 advertises without the managed flag")},
-	{rule: "dns-forwarder", state: nodestate.Up, facts: warning("h1: the DNS forwarder 10.30.255.1 does not answer")},
-	{rule: "pool-full", state: nodestate.Up, facts: warning("every address of the DHCP range 10.30.128.1-10.30.128.9 of network 'cluster' is leased: machines that are not in the inventory cannot boot")},
-	{rule: "warning", state: nodestate.Up, facts: warning("the credential of 'eva' expires at 2026-01-20: luna cluster credential eva")},
+	{rule: "router-not-managed", state: nodestate.Up, facts: warning(finding.RouterNotManaged.New("h1: router on eth0: the IPv6 router fe80::1 advertises without the managed flag", finding.Subjects{"router": "fe80::1"}))},
+	{rule: "dns-forwarder", state: nodestate.Up, facts: warning(finding.DNSForwarder.New("h1: the DNS forwarder 10.30.255.1 does not answer", finding.Subjects{"server": "10.30.255.1"}))},
+	{rule: "pool-full", state: nodestate.Up, facts: warning(finding.PoolFull.New("every address of the DHCP range 10.30.128.1-10.30.128.9 of network 'cluster' is leased: machines that are not in the inventory cannot boot", finding.Subjects{"range": "10.30.128.1-10.30.128.9", "network": "cluster"}))},
+	{rule: "warning", state: nodestate.Up, facts: warning(finding.EndingWith(finding.New("warning", "the credential of 'eva' expires at 2026-01-20", nil), "luna cluster credential eva"))},
 }
 
 // findings returns the findings for a scene as text.

@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -101,11 +102,14 @@ func TestSelection(t *testing.T) {
 			t.Errorf("the command for node002 contains further nodes: %s", r.Command)
 		}
 	}
-	f.Cluster.Warnings = []string{"osimage 'empty' has no version that nodes can boot: luna osimage build empty", "h2: does not answer since 2026-01-02 14:00:00"}
+	f.Cluster.Findings = []finding.Warning{
+		finding.ImageNotBuilt.New("osimage 'empty' has no version that nodes can boot: luna osimage build empty", finding.Subjects{"image": "empty"}),
+		finding.HeadFailed.New("h2: does not answer since 2026-01-02 14:00:00", finding.Subjects{"head": "h2"}),
+	}
 	if all := Explain(f); len(all) != 2 || ruleFor(t, "head-failed", all).State != stateHead {
 		t.Errorf("findings for node002 and a failed head: %+v", all)
 	}
-	f.Selected, f.Cluster.Warnings = []string{"node004"}, nil
+	f.Selected, f.Cluster.Findings = []string{"node004"}, nil
 	if all := Explain(f); len(all) != 0 {
 		t.Errorf("findings for a running node: %+v", all)
 	}
@@ -216,7 +220,9 @@ func TestUrgency(t *testing.T) {
 func TestForeignServerOnce(t *testing.T) {
 	c := newCluster(t)
 	c.facts.Events = []api.Event{{Type: api.EventForeign, Time: now, Node: "node001", Network: "cluster", Server: netip.MustParseAddr("10.30.9.9")}}
-	c.facts.Cluster.Warnings = []string{"h1: a foreign DHCP server answers on network 'cluster': 10.30.9.9. Machines that accepted its offers: 1"}
+	c.facts.Cluster.Findings = []finding.Warning{
+		finding.ForeignDHCP.New("h1: a foreign DHCP server answers on network 'cluster': 10.30.9.9. Machines that accepted its offers: 1", finding.Subjects{"network": "cluster", "server": "10.30.9.9"}),
+	}
 	if all := c.explain(nodestate.NodeState{State: nodestate.Stalled}); len(all) != 1 || !slices.Equal(all[0].Nodes, []string{"node001"}) {
 		t.Errorf("findings %+v", all)
 	}
@@ -262,7 +268,9 @@ func TestUnknownMachines(t *testing.T) {
 		mac := inventory.MAC(fmt.Sprintf("3c:ec:ef:00:%02x:%02x", i>>8, i&0xff))
 		c.facts.Machines = append(c.facts.Machines, api.Machine{MAC: mac, Network: "cluster", Firmware: "PXE, BIOS", First: now, Last: now})
 	}
-	c.facts.Cluster.Warnings = []string{"every address of the DHCP range 10.30.128.1-10.30.128.9 of network 'cluster' is leased"}
+	c.facts.Cluster.Findings = []finding.Warning{
+		finding.PoolFull.New("every address of the DHCP range 10.30.128.1-10.30.128.9 of network 'cluster' is leased", finding.Subjects{"range": "10.30.128.1-10.30.128.9", "network": "cluster"}),
+	}
 	all := c.explain(nodestate.NodeState{State: nodestate.Up})
 	if f := ruleFor(t, "unknown-machine", all); len(all) != 2 || len(f.Machines) != 1000 || len(f.Evidence) != shownLines || !strings.HasPrefix(f.Problem, "1000 unknown machines") {
 		t.Errorf("%d findings: %+v", len(all), f)

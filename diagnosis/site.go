@@ -69,7 +69,7 @@ func newSite(f Facts) *site {
 	s := &site{
 		Facts: f, undos: map[uint64]undoFacts{}, ranWell: map[inventory.ID]map[string]int{}, byName: map[string]*node{}, works: map[inventory.ID]bool{},
 		explained: map[inventory.MAC]bool{}, byCause: map[string]*draft{}, atPort: map[place][]string{},
-		warnings: finding.OfCluster(f.Cluster.Findings, f.Cluster.Warnings), restarts: erasure.RestartsIn(f.Inventory),
+		warnings: f.Cluster.Findings, restarts: erasure.RestartsIn(f.Inventory),
 		booting: booting(f), bootingIn: map[string][]api.Machine{}, ports: map[string]api.PortMAC{}, answers: map[inventory.ID]bool{}, silent: map[inventory.ID]int{},
 	}
 	for _, m := range s.booting {

@@ -765,11 +765,6 @@ components:
           maximum: 99
           minimum: 1
           type: integer
-        seed_seconds:
-          deprecated: true
-          description: always 0
-          format: int64
-          type: integer
         server_port:
           description: "no effect, kept for compatibility with Luna 1.2: see api-port in agent.yaml"
           format: int64
@@ -824,7 +819,6 @@ components:
       required:
         - uuid
         - dhcp
-        - seed_seconds
         - nodeprefix
         - nodedigits
         - user
@@ -1050,7 +1044,7 @@ components:
             - array
             - "null"
         findings:
-          description: the warnings with their codes, once for all heads that report the same problem; missing up to release 2.1.0
+          description: the warnings with their codes, once for all heads that report the same problem
           items:
             $ref: "#/components/schemas/Warning"
           type:
@@ -1305,7 +1299,7 @@ components:
           type: boolean
         standing:
           $ref: "#/components/schemas/Standing"
-          description: results of earlier rollouts. The field is missing until all heads can store them
+          description: results of earlier rollouts
         state:
           $ref: "#/components/schemas/NodeState"
         wanted:
@@ -2201,7 +2195,7 @@ components:
           description: "the head is drained: other heads take over its services"
           type: boolean
         findings:
-          description: the warnings with their codes; missing up to release 2.1.0
+          description: the warnings with their codes
           items:
             $ref: "#/components/schemas/Warning"
           type:
@@ -2313,7 +2307,7 @@ components:
           description: the state of the head differs from the state of the other heads; a warning has the remedy
           type: boolean
         findings:
-          description: the warnings with their codes; missing up to release 2.1.0
+          description: the warnings with their codes
           items:
             $ref: "#/components/schemas/Warning"
           type:
@@ -6422,20 +6416,6 @@ paths:
       summary: List bmcsetups
       tags:
         - bmcsetups
-    post:
-      deprecated: true
-      description: "Role: admin"
-      operationId: post-bmcsetups
-      responses:
-        "200":
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Written"
-          description: OK
-      summary: Old form of `POST /v1/bmcsetups/{name}`
-      tags:
-        - bmcsetups
   /v1/bmcsetups/{name}:
     delete:
       description: "Role: admin"
@@ -6810,7 +6790,7 @@ paths:
                   $ref: "#/components/schemas/BMCSetupOptions"
                   description: arguments of the operation setup, which has its own route
                 then_on:
-                  description: "with shutdown: after the wait, switch on the machines that have stopped, even if the client has gone. The events of on follow those of shutdown. Heads up to 2.1.0 ignore it"
+                  description: "with shutdown: after the wait, switch on the machines that have stopped, even if the client has gone. The events of on follow those of shutdown"
                   type: boolean
                 timeout:
                   description: timeout for each BMC in nanoseconds; 20 seconds if 0. For shutdown, the wait until the machines are off; 5 minutes if 0
@@ -7112,19 +7092,6 @@ paths:
               - change
               - delete
               - absent
-            type: string
-        - description: "true: the same as mode=prune; false: the same as mode=replace"
-          explode: false
-          in: query
-          name: prune
-          schema:
-            deprecated: true
-            description: "true: the same as mode=prune; false: the same as mode=replace"
-            enum:
-              - "true"
-              - "false"
-              - "1"
-              - "0"
             type: string
       requestBody:
         content:
@@ -7515,20 +7482,6 @@ paths:
       summary: List groups
       tags:
         - groups
-    post:
-      deprecated: true
-      description: "Role: admin"
-      operationId: post-groups
-      responses:
-        "200":
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Written"
-          description: OK
-      summary: Old form of `POST /v1/groups/{name}`
-      tags:
-        - groups
   /v1/groups/{name}:
     delete:
       description: "Role: admin"
@@ -7694,27 +7647,6 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Add groups
-      tags:
-        - groups
-  /v1/groups/{name}/clone:
-    post:
-      deprecated: true
-      description: "Role: admin"
-      operationId: post-groups-name-clone
-      parameters:
-        - in: path
-          name: name
-          required: true
-          schema:
-            type: string
-      responses:
-        "200":
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Written"
-          description: OK
-      summary: Old form of `POST /v1/groups/{name}`
       tags:
         - groups
   /v1/hardware:
@@ -8571,20 +8503,6 @@ paths:
       summary: List networks
       tags:
         - networks
-    post:
-      deprecated: true
-      description: "Role: admin"
-      operationId: post-networks
-      responses:
-        "200":
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Written"
-          description: OK
-      summary: Old form of `POST /v1/networks/{name}`
-      tags:
-        - networks
   /v1/networks/{name}:
     delete:
       description: "Role: admin"
@@ -8750,47 +8668,6 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Add networks
-      tags:
-        - networks
-  /v1/networks/{name}/range:
-    delete:
-      deprecated: true
-      description: "Role: admin"
-      operationId: delete-networks-name-range
-      parameters:
-        - in: path
-          name: name
-          required: true
-          schema:
-            type: string
-      responses:
-        "200":
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Written"
-          description: OK
-      summary: Old form of `PATCH /v1/networks/{name}`
-      tags:
-        - networks
-    put:
-      deprecated: true
-      description: "Role: admin"
-      operationId: put-networks-name-range
-      parameters:
-        - in: path
-          name: name
-          required: true
-          schema:
-            type: string
-      responses:
-        "200":
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Written"
-          description: OK
-      summary: Old form of `PATCH /v1/networks/{name}`
       tags:
         - networks
   /v1/node-names:
@@ -9207,7 +9084,7 @@ paths:
                   $ref: "#/components/schemas/BMCSetupOptions"
                   description: arguments of the operation setup, which has its own route
                 then_on:
-                  description: "with shutdown: after the wait, switch on the machines that have stopped, even if the client has gone. The events of on follow those of shutdown. Heads up to 2.1.0 ignore it"
+                  description: "with shutdown: after the wait, switch on the machines that have stopped, even if the client has gone. The events of on follow those of shutdown"
                   type: boolean
                 timeout:
                   description: timeout for each BMC in nanoseconds; 20 seconds if 0. For shutdown, the wait until the machines are off; 5 minutes if 0
@@ -9519,7 +9396,7 @@ paths:
                   $ref: "#/components/schemas/BMCSetupOptions"
                   description: arguments of the operation setup, which has its own route
                 then_on:
-                  description: "with shutdown: after the wait, switch on the machines that have stopped, even if the client has gone. The events of on follow those of shutdown. Heads up to 2.1.0 ignore it"
+                  description: "with shutdown: after the wait, switch on the machines that have stopped, even if the client has gone. The events of on follow those of shutdown"
                   type: boolean
                 timeout:
                   description: timeout for each BMC in nanoseconds; 20 seconds if 0. For shutdown, the wait until the machines are off; 5 minutes if 0
@@ -9826,20 +9703,6 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: List osimages
-      tags:
-        - osimages
-    post:
-      deprecated: true
-      description: "Role: admin"
-      operationId: post-osimages
-      responses:
-        "200":
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Written"
-          description: OK
-      summary: Old form of `POST /v1/osimages/{name}`
       tags:
         - osimages
   /v1/osimages/{name}:
@@ -10376,7 +10239,7 @@ paths:
                   description: build only the kernel and the initrd
                   type: boolean
                 comment:
-                  description: "note about the version: one line of at most 200 characters; heads up to release 2.1.0 ignore it"
+                  description: "note about the version: one line of at most 200 characters"
                   type: string
                 copy_boot:
                   description: copy the initrd from the image directory instead of building an initrd
@@ -10809,7 +10672,7 @@ paths:
                   description: build only the kernel and the initrd
                   type: boolean
                 comment:
-                  description: "note about the version: one line of at most 200 characters; heads up to release 2.1.0 ignore it"
+                  description: "note about the version: one line of at most 200 characters"
                   type: string
                 copy_boot:
                   description: copy the initrd from the image directory instead of building an initrd
@@ -10995,20 +10858,6 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: List otherdevs
-      tags:
-        - otherdevs
-    post:
-      deprecated: true
-      description: "Role: admin"
-      operationId: post-otherdevs
-      responses:
-        "200":
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Written"
-          description: OK
-      summary: Old form of `POST /v1/otherdevs/{name}`
       tags:
         - otherdevs
   /v1/otherdevs/{name}:
@@ -11588,20 +11437,6 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: List switches
-      tags:
-        - switches
-    post:
-      deprecated: true
-      description: "Role: admin"
-      operationId: post-switches
-      responses:
-        "200":
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Written"
-          description: OK
-      summary: Old form of `POST /v1/switches/{name}`
       tags:
         - switches
   /v1/switches/{name}:

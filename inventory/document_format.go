@@ -6,22 +6,6 @@ import (
 	"reflect"
 )
 
-// FilterExport returns the JSON of a document with the fields of a format. A later field stays if it has a value and is not newer
-// than valuesUpTo. lost is the name of a removed field with a value, or "".
-func FilterExport(export []byte, format, valuesUpTo int) (filtered []byte, lost string, err error) {
-	f := formatFilter{format: format, valuesUpTo: valuesUpTo, anyChoice: true}
-	document := reflect.TypeFor[Document]()
-	if newestField(document) <= format {
-		return export, "", nil
-	}
-	var compact bytes.Buffer
-	if err := json.Compact(&compact, export); err != nil {
-		return nil, "", err
-	}
-	filtered, err = f.filter(compact.Bytes(), document)
-	return filtered, f.lost, err
-}
-
 // ReadExport decodes a document from a head, and ignores the fields of later releases. Do not use ReadExport for the document of
 // a user, in which an unknown field is a typing error.
 func ReadExport(export []byte) (d Document, err error) {

@@ -121,10 +121,8 @@ func marshalFormat(v any, format int) (b []byte, lost string, err error) {
 
 // formatFilter removes the fields of later formats from JSON. The remaining bytes do not change.
 type formatFilter struct {
-	format     int
-	valuesUpTo int  // later fields up to this format stay if they have a value
-	anyChoice  bool // a later choice does not count as lost
-	lost       string
+	format int
+	lost   string
 }
 
 // filter returns the filtered JSON of a value of type t. The JSON must be valid and compact.
@@ -142,19 +140,18 @@ func (f *formatFilter) filter(value []byte, t reflect.Type) ([]byte, error) {
 			return nil, err
 		}
 		if field.Since > f.format {
-			if v := reflect.New(field.Type); json.Unmarshal(member, v.Interface()) == nil && field.normal(v.Elem()).IsZero() {
-				continue
-			}
-			if field.Since > f.valuesUpTo {
+			v := reflect.New(field.Type)
+			isUnset := json.Unmarshal(member, v.Interface()) == nil && field.normal(v.Elem()).IsZero()
+			if !isUnset {
 				f.lost = cmp.Or(f.lost, field.Name)
-				continue
 			}
+			continue
 		}
 		if field.keysSince > f.format && bytes.ContainsAny(key, "+-") {
 			f.lost = cmp.Or(f.lost, strings.Trim(string(key), `":`))
 		}
 		for choice, since := range field.choiceSince {
-			if !f.anyChoice && since > f.format && string(member) == strconv.Quote(choice) {
+			if since > f.format && string(member) == strconv.Quote(choice) {
 				f.lost = cmp.Or(f.lost, field.Name+"="+choice)
 			}
 		}

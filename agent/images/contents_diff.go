@@ -75,7 +75,7 @@ func changedPackages(before, after pkglist.List) []api.PackageChange {
 	return changes
 }
 
-// comparePaths reads both root file systems, so it needs no record of a build, and works for the versions of older releases.
+// comparePaths reads both root file systems, so it needs no record of a build.
 func (i *Images) comparePaths(ctx context.Context, from, to *inventory.ImageVersion) ([]api.PathChange, error) {
 	if from.Root.SHA256 == to.Root.SHA256 {
 		return []api.PathChange{}, nil

@@ -53,8 +53,10 @@ func (m *Mesh) Status() api.HeadStatus {
 			s.Findings = append(s.Findings, finding.HeadDisk.New(text, finding.Subjects{"path": d.Path}))
 		}
 	}
-	s.Warnings = append(finding.Texts(s.Findings), s.Warnings...)
-	s.Findings = finding.OfHead(m.Name, s.Findings, s.Warnings)
+	s.Warnings = finding.Texts(s.Findings)
+	for i, w := range s.Findings {
+		s.Findings[i] = finding.From(m.Name, w)
+	}
 	return s
 }
 

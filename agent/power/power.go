@@ -13,7 +13,6 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
-	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/internal/node/maintenance"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
@@ -85,7 +84,7 @@ func (p *Controller) once(ctx context.Context, nodes string, r api.PowerRequest,
 	}
 	first := api.JobEvent{Phase: "power", Nodes: names}
 	if forward && slices.Contains([]bmc.Op{bmc.On, bmc.Reset, bmc.Cycle}, op) {
-		first.Nodes, first.Message = withoutMaintenance(ctx, inv, nodes, names)
+		first.Nodes, first.Message = withoutMaintenance(inv, nodes, names)
 	}
 	names = first.Nodes
 	progress(first)
@@ -117,16 +116,13 @@ func (p *Controller) once(ctx context.Context, nodes string, r api.PowerRequest,
 }
 
 // withoutMaintenance returns the nodes of a selection that may start, and a message about the others.
-func withoutMaintenance(ctx context.Context, inv *inventory.Inventory, selection string, names []string) (_ []string, message string) {
+func withoutMaintenance(inv *inventory.Inventory, selection string, names []string) (_ []string, message string) {
 	names, notes := maintenance.LeaveOut(selection, names, func(name string) (_, reason string) {
 		n, _ := inv.Node(name)
 		return name, n.Maintenance
 	})
 	if notes == nil {
 		return names, ""
-	}
-	if oldclient.Lacks(ctx, inventory.FormatMaintenance) { // older clients print no message of an event
-		api.Stale(ctx, notes[0])
 	}
 	return names, notes[0]
 }

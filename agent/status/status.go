@@ -87,7 +87,7 @@ func (r *Reporter) Heads(ctx context.Context) ([]api.Head, error) {
 			Name: h.Name, Address: h.Address, Addresses: append([]netip.Prefix{}, h.Addresses...), Version: h.Version, Joined: h.Joined, Leader: h.Name == leader,
 			State: string(consensus.Failed), Role: "joining", AppliedIndex: s.AppliedIndex, Networks: []string{},
 			Drained: h.Drained, Witness: h.Witness, Weight: max(1, h.Weight), CutOff: s.CutOff,
-			ClockAhead: clocks[h.Name].Ahead.Seconds(), Disks: append([]api.Disk{}, s.Disks...), Findings: finding.OfHead(h.Name, s.Findings, s.Warnings),
+			ClockAhead: clocks[h.Name].Ahead.Seconds(), Disks: append([]api.Disk{}, s.Disks...), Findings: slices.Clone(s.Findings),
 		}
 		if text := wrongClocks[h.Name]; text != "" {
 			w.Findings = append(w.Findings, finding.From(h.Name, finding.HeadClock.New(text, nil)))

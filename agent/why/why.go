@@ -102,7 +102,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 		f.Power, f.Console = e.machines(ctx, asked[:min(len(asked), maxAsked)], maxAge)
 	})
 	parts.Wait()
-	f.Cluster.Findings = slices.Concat(finding.OfCluster(f.Cluster.Findings, f.Cluster.Warnings), conflicts)
+	f.Cluster.Findings = slices.Concat(f.Cluster.Findings, conflicts)
 	if !finding.WantsNotes(ctx) {
 		return diagnosis.Explain(f)
 	}

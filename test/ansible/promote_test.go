@@ -3,7 +3,6 @@ package ansible
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"os"
@@ -126,7 +125,6 @@ func TestStaging(t *testing.T) {
 		{about: "earlier content", options: o{"pack": true}, changed: true, versions: "a:boots,g b:ready"},
 		{about: "wrong ID", options: o{"promote": "nosuch"}, refusal: "has no version 'nosuch'"},
 		{about: "both", options: o{"promote": "newest", "rollback_to": a}, refusal: "exclude each other"},
-		{about: "old head", options: o{"pack": true, "promote": "newest", "server": "unix://" + headWithoutStaging(t, p)}, refusal: "upgrade luna"},
 	})
 
 	// The target of this rollback is older than the staging, so the rollback must promote it.
@@ -165,15 +163,5 @@ func losingSocket(t *testing.T, p *player, h *site.Head) string {
 		default:
 		}
 		pass(t, agent, w, r, true)
-	})
-}
-
-// headWithoutStaging describes an osimage as Luna 2.1 does, and expects no change.
-func headWithoutStaging(t *testing.T, p *player) string {
-	return serveSocket(t, filepath.Join(p.dir, "old.sock"), func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodGet {
-			t.Errorf("an old head got %s %s", r.Method, r.URL)
-		}
-		_, _ = io.WriteString(w, `{"name":"staged","withdrawn":"","versions":[]}`) // an error means that the client has closed the connection
 	})
 }

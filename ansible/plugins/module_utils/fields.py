@@ -183,4 +183,4 @@ FIELDS = {
 }
 
 # The newest format of these fields.
-FORMAT = 11
+FORMAT = 12

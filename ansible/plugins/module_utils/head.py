@@ -89,7 +89,6 @@ class _Head:
                 headers = {"Content-Type": "application/octet-stream", "Content-Length": str(body.seek(0, os.SEEK_END))}
                 body.seek(0)
             headers["Luna-Format"] = str(FORMAT)
-            headers["Luna-Features"] = "warnings"
             connection.request(method, path, body, headers)
             return connection.getresponse(), connection
         except ssl.SSLError as e:  # with TLS 1.3, the client gets the refusal of its certificate only here

@@ -27,9 +27,6 @@ options:
     description: With state C(absent), also delete a cluster that has objects or several heads.
     type: bool
     default: false
-  seed_seconds:
-    description: No effect, kept for older playbooks.
-    type: int
   makedhcp:
     description:
       - Answer DHCP requests on the network I(dhcp_net), with a range for unknown machines.
@@ -140,7 +137,6 @@ class Cluster(Task):
     def __init__(self):
         options = dict(
             force=dict(type="bool", default=False),
-            seed_seconds=dict(type="int"),
             makedhcp=dict(type="bool", default=False),
             native_dhcp_ha=dict(type="bool", default=False),
             makedns=dict(type="bool", default=False),
@@ -151,8 +147,6 @@ class Cluster(Task):
     def present(self):
         """Create or change the cluster, and handle makedhcp and makedns."""
         fields = self.fields()
-        if self.given("seed_seconds"):
-            self.module.warn("seed_seconds has no effect and is not stored")
         there = self.get() is not None
         if not there:
             self.init(fields)

@@ -85,7 +85,7 @@ options:
       - The value is the ID of a version, or its first digits, or C(newest).
       - With O(pack), C(newest) is the result of that build, and the task fails if a rollback has withdrawn this result.
         Otherwise it is the newest version that no rollback has withdrawn.
-      - If the osimage is not staged, or the heads are older than Luna 2.2.0, the task fails before it builds.
+      - If the osimage is not staged, the task fails before it builds.
       - Check mode cannot predict the result of a build, so it shows the promotion of the newest existing version.
     type: str
     version_added: "2.2.0"
@@ -210,7 +210,7 @@ object:
       type: str
       sample: "console=ttyS0,115200"
     staged:
-      description: Whether nodes boot only promoted versions. Heads before Luna 2.2.0 do not return it.
+      description: Whether nodes boot only promoted versions.
       type: bool
     versions:
       description:
@@ -262,7 +262,7 @@ def note_test(task: Task, report: dict) -> None:
 def run_job(task, name, body, packs=False):
     """Run a job of the osimage, and return its last event."""
     if packs and task.params["test"]:
-        name = "tested-" + name  # an older head refuses this route, and publishes nothing
+        name = "tested-" + name
         options = {k: v for k, v in (task.params["test_options"] or {}).items() if v}
         body["test"] = dict(options, timeout=options.get("timeout", 0) * 10**9)
     for event in task.client.job(url("/v1/osimages/%s/" + name, task.name), {k: v for k, v in body.items() if v}):
@@ -287,12 +287,10 @@ def wait_replicated(task, version):
 
 
 def check_comment(task, version, before):
-    """Note a change of the comment of a version, and warn if an older head has ignored the comment."""
+    """Note a change of the comment of a version."""
     old, new = [{v["id"]: v.get("comment") for v in image["versions"]}.get(version) for image in (before, task.get())]
     if new != old:
         task.changed = True
-    if new != task.params["build_comment"]:
-        task.module.warn("version %s lacks the build_comment: upgrade all heads, and run the task again" % version)
 
 
 def pack(task: Task) -> Optional[str]:
@@ -319,11 +317,9 @@ def pack(task: Task) -> Optional[str]:
 def check_staged(task: Task) -> None:
     """Refuse a promotion before the task builds, because the build of an osimage that is not staged goes to all nodes."""
     image = task.get()
-    if image and "staged" not in image:
-        raise Refused("refused", "promote needs Luna 2.2.0 or later: upgrade luna on all heads", task.noun, task.name)
     staged = task.params["staged"]
     if staged is None:
-        staged = image and image["staged"]
+        staged = image and image.get("staged")
     if not staged:
         text = "osimage '%s' is not staged, so nodes boot each build at once: set staged: true, or leave out promote" % task.name
         raise Refused("refused", text, task.noun, task.name)

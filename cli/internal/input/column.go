@@ -86,12 +86,14 @@ func squash(title string) string {
 	return addressWord.ReplaceAllString(punctuation.ReplaceAllString(strings.ToLower(norm.NFKC.String(title)), ""), "address")
 }
 
+// YieldsToInterface reports whether a field leaves its name to an interface. Many sites have a maintenance network.
+func YieldsToInterface(f inventory.Field) bool { return f.Name == "maintenance" }
+
 // tableFields returns the columns that are fields of a node. All further columns are interfaces.
-// A field that is newer than release 2.1.0 leaves its name to an interface.
 func tableFields(interfaces []string) []string {
 	names := []string{"name"}
 	for _, f := range inventory.FieldsOf("node") {
-		isInterface := f.Since >= inventory.FormatMaintenance && slices.Contains(interfaces, f.Name)
+		isInterface := YieldsToInterface(f) && slices.Contains(interfaces, f.Name)
 		if f.Kind() != "object" && !isInterface {
 			names = append(names, f.Name)
 		}

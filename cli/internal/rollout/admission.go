@@ -209,7 +209,5 @@ func (r *rollout) describePlan(n *node) {
 	r.planShutdown(n)
 	if n.api.Erases != "" {
 		n.Notes = append(n.Notes, "the restart erases "+n.api.Erases)
-	} else if isReinstalled(n.api) { // heads up to 2.1.0 do not say what is erased
-		n.Notes = append(n.Notes, "the restart erases data on the disks, as luna node reinstall has requested: see luna status")
 	}
 }

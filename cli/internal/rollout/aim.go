@@ -19,14 +19,8 @@ type Promotion struct {
 	Version string `json:"version"`
 }
 
-// takeAim lets the heads select the versions for the rollout, and returns the nodes with these versions. Older heads would refuse that.
+// takeAim lets the heads select the versions for the rollout, and returns the nodes with these versions.
 func (r *rollout) takeAim(ctx context.Context, all []api.Deployment) (_ []api.Deployment, err error) {
-	if s := all[0].Standing; s == nil || s.Format < inventory.FormatStaging {
-		if r.Version != "" {
-			err = inventory.Errorf(inventory.KindRefused, "node", "", "--version needs a staged osimage, and so a newer release of Luna on all heads")
-		}
-		return all, err
-	}
 	r.aim = inventory.Aim{Drafts: !r.Promoted, Version: r.Version}
 	unpromoted := groupsBy(all, func(s *canary.Standing) string { return s.Unpromoted })
 	switch {

@@ -36,7 +36,7 @@ type stoppable struct {
 	darkTime time.Duration // of the rest of the shutdown, without a network
 	selfTest time.Duration // of the firmware after a clean shutdown
 
-	keepsNothing, noKey, ignoresButton, refusesShutdown, isOldHead bool
+	keepsNothing, noKey, ignoresButton, refusesShutdown, headFails bool
 
 	start  time.Time
 	orders []string // "MINUTE NODE ORDER"
@@ -125,7 +125,7 @@ func (s *stoppable) Shutdown(ctx context.Context, node string, limit time.Durati
 			n, _ := s.machine.View().Node(node)
 			s.do(inventory.RecordStatus{Statuses: nodestate.SwitchOff(n, time.Now())})
 			h.isOff = true
-			if s.isOldHead {
+			if s.headFails {
 				state <- "off"
 				return
 			}
@@ -278,13 +278,13 @@ var cleanStories = map[string]func(ctx context.Context, s *stoppable, o Options)
 		o.Guard = guardUntil(time.Minute)
 		s.expect(ctx, "n2", o, "0 n2 button", "skipped bmc "+spared)
 	},
-	"the command replaces an older head, whatever the guard says": func(ctx context.Context, s *stoppable, o Options) {
-		s.stopTime, s.noKey, s.isOldHead = 2*time.Minute, true, true
+	"the command replaces a head that fails, whatever the guard says": func(ctx context.Context, s *stoppable, o Options) {
+		s.stopTime, s.noKey, s.headFails = 2*time.Minute, true, true
 		o.Guard = guardUntil(time.Minute)
 		s.expect(ctx, "n1", o, "0 n1 button, 2 n1 on", "redeployed bmc")
 	},
 	"an interruption says that the node may stay off": func(ctx context.Context, s *stoppable, o Options) {
-		s.stopTime, s.noKey, s.isOldHead = 2*time.Minute, true, true
+		s.stopTime, s.noKey, s.headFails = 2*time.Minute, true, true
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
 		s.expect(ctx, "n1", o, "0 n1 button", "restarted bmc interrupted during the shutdown: if the node stays off, switch it on with lpower")

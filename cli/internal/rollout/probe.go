@@ -34,7 +34,7 @@ func (n *node) hasLostSSH() bool {
 
 // hasAdmitted reports whether a rollout has logged in to a node with the keys of this one.
 func hasAdmitted(c Cluster, d api.Deployment) bool {
-	return d.Standing != nil && d.Standing.Keys != "" && d.Standing.Keys == c.Keys()
+	return d.Standing.Keys != "" && d.Standing.Keys == c.Keys()
 }
 
 // probe asks the SSH servers of the nodes at the same time.

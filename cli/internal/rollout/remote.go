@@ -150,9 +150,6 @@ func (r *Remote) Keys() string {
 func setupOf(d api.Deployment) nodesync.NodeSetup {
 	n := nodesync.NodeSetup{Name: d.State.Name, Hostname: d.Hostname, Address: cmp.Or(d.OldAddress, d.Address), MACs: d.MACs, HostKeys: d.HostKeys, ImageKeys: d.ImageKeys}
 	n.Interfaces = d.Interfaces
-	if n.MACs == nil && d.MAC != "" { // from an older head
-		n.MACs = []string{d.MAC}
-	}
 	return n
 }
 

@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -168,14 +167,14 @@ func (r *rollout) begin(ctx context.Context, selection string) error {
 	if err != nil || len(all) == 0 {
 		return err
 	}
+	if err := checkStandings(all); err != nil {
+		return err
+	}
 	for _, d := range all {
 		n := &node{Result: Result{Node: d.State.Name, State: Pending, From: d.State.Version}}
-		n.wasOverruled = r.Overrule && d.Standing != nil && d.Standing.Failure != ""
+		n.wasOverruled = r.Overrule && d.Standing.Failure != ""
 		r.nodes = append(r.nodes, n)
 		r.byName[n.Node] = n
-	}
-	if err := r.adaptToHeads(all); err != nil {
-		return err
 	}
 	if all, err = r.takeAim(ctx, all); err != nil {
 		return err
@@ -202,11 +201,11 @@ func (r *rollout) warnOfErasures(all []api.Deployment) {
 // warn prints what the heads know about the disks, and about failed versions and settings of the nodes.
 func (r *rollout) warn(all []api.Deployment) {
 	r.warnOfErasures(all)
+	if r.Overrule {
+		return
+	}
 	var told []string
 	for _, d := range all {
-		if d.Standing == nil || r.Overrule {
-			continue
-		}
 		for _, text := range d.Standing.Warnings {
 			if !slices.Contains(told, text) {
 				told = append(told, text)
@@ -256,10 +255,20 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 // read describes nodes, and waits for a head if necessary.
 func (r *rollout) read(ctx context.Context, nodes string) ([]api.Deployment, error) {
 	all, err := patiently(ctx, r.noHead, func() ([]api.Deployment, error) { return r.cluster.Deployments(ctx, nodes, r.Kexec, r.aim) })
-	if slices.ContainsFunc(all, func(d api.Deployment) bool { return d.Standing == nil }) {
-		return nil, errors.New("the heads no longer have the records of the rollout: repeat the command")
+	if err != nil {
+		return nil, err
 	}
-	return all, err
+	return all, checkStandings(all)
+}
+
+// checkStandings refuses a cluster in which a head from before the previous release holds back the format.
+func checkStandings(all []api.Deployment) error {
+	for _, d := range all {
+		if d.Standing == nil || d.Standing.Format < inventory.PreviousFormat {
+			return inventory.Errorf(inventory.KindRefused, "node", "", "a head is older than release 2.2.0: upgrade it first. luna status shows the releases")
+		}
+	}
+	return nil
 }
 
 // noHead announces the wait for a head.

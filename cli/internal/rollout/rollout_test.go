@@ -32,7 +32,7 @@ type machine struct {
 	noPings, noSSH, noLogin, noKexecTools, hangsAfterKexec, dead, off, noNetboot, replaced bool
 }
 
-// site is a simulated Cluster with heads that store no results. See world for the other heads.
+// site is a simulated Cluster without the records of the heads: see redeploy. A world has the real records.
 type site struct {
 	mu       sync.Mutex
 	machines []*machine
@@ -110,7 +110,7 @@ func (s *site) States(ctx context.Context, nodes string) (states []nodestate.Nod
 	return states, err
 }
 
-// Turns is missing, as on the heads of release 0b8a2b7.
+// Turns needs records: see ownRecords.
 func (s *site) Turns(context.Context, canary.TurnRequest) (canary.Turns, error) {
 	return canary.Turns{}, inventory.ErrNotFound
 }
@@ -338,7 +338,7 @@ var defaults = Options{Canaries: 1, Batch: 2, Timeout: DefaultTimeout}
 // check runs a rollout, and compares all restarts so far and the report.
 func (s *site) check(ctx context.Context, t *testing.T, o Options, restarts, want string) {
 	t.Helper()
-	report, _ := Run(ctx, s, "all", o, func(line string) { t.Log(line) }) // the report has the error
+	report, _ := redeploy(ctx, s, "all", o, func(line string) { t.Log(line) }) // the report has the error
 	slices.Sort(s.restarts)
 	if got := strings.Join(s.restarts, ", "); got != restarts {
 		t.Errorf("restarts: %s\nwant:     %s", got, restarts)
@@ -366,7 +366,7 @@ func TestForceSparesTheEarlierMachineOfANewNode(t *testing.T) {
 		s.machines[0].State = nodestate.NodeState{Name: "n1", State: nodestate.New}
 		s.machines[0].replaced = true
 		o.Force = true
-		report, _ := Run(t.Context(), s, "all", o, func(line string) { t.Log(line) }) // the report has the error
+		report, _ := redeploy(t.Context(), s, "all", o, func(line string) { t.Log(line) }) // the report has the error
 		if got := summary(report); len(s.restarts) > 0 || !strings.Contains(got, "missed") {
 			t.Errorf("restarts %v, report %s", s.restarts, got)
 		}
@@ -389,12 +389,12 @@ func TestRepetitionBreaksNoFurtherNode(t *testing.T) {
 			s := newSite(3)
 			s.faults["new"] = kind
 			for _, selection := range []string{"n2", "all"} {
-				if r, err := Run(t.Context(), s, selection, defaults, func(string) {}); err != nil || r.Stopped != "the canary n2 has failed" {
+				if r, err := redeploy(t.Context(), s, selection, defaults, func(string) {}); err != nil || r.Stopped != "the canary n2 has failed" {
 					t.Errorf("broken %s, %s: %s (%v)", kind, selection, summary(r), err)
 				}
 			}
 			s.want("old")
-			if r, err := Run(t.Context(), s, "all", defaults, func(string) {}); err != nil || summary(r) != "current redeployed current" {
+			if r, err := redeploy(t.Context(), s, "all", defaults, func(string) {}); err != nil || summary(r) != "current redeployed current" {
 				t.Errorf("broken %s, after the rollback: %s (%v)", kind, summary(r), err)
 			}
 		})
@@ -410,7 +410,7 @@ func TestRepetitionPassesNoFailedCanary(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, o := newSite(3), defaults
 			s.faults["new"], o.Check, o.MaxFailures = tt.fault, tt.check, 5
-			if r, err := Run(t.Context(), s, "n2", o, func(string) {}); err != nil || r.Stopped != "the canary n2 has failed" {
+			if r, err := redeploy(t.Context(), s, "n2", o, func(string) {}); err != nil || r.Stopped != "the canary n2 has failed" {
 				t.Fatalf("%s (%v)", summary(r), err)
 			}
 			for range 2 {

@@ -13,7 +13,7 @@ import (
 // This file has the clean restart, in which the system shuts down first. A machine in its firmware is as silent as one whose
 // shutdown hangs, so the time limit resets only a machine that shows that it has not stopped.
 
-// wantsClean reports whether a running system of a node has to shut down. Heads up to 2.1.0 do not set KeepsData.
+// wantsClean reports whether a running system of a node has to shut down.
 func (o Options) wantsClean(d api.Deployment) bool {
 	if o.Clean != nil {
 		return *o.Clean
@@ -93,8 +93,7 @@ func (t *turn) afterReboot(ctx context.Context, before time.Time) error {
 	return err
 }
 
-// pressButton shuts a node down through its BMC, and waits for the node. The head switches the machine on again, unless the head
-// fails or has an older release.
+// pressButton shuts a node down through its BMC, and waits for the node. The head switches the machine on again, unless the head fails.
 func (t *turn) pressButton(ctx context.Context, before time.Time) error {
 	end := time.Now().Add(t.ShutdownTimeout)
 	state, err := t.cluster.Shutdown(ctx, t.Node, t.ShutdownTimeout)

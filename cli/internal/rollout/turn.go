@@ -81,7 +81,7 @@ func (r *rollout) newTurn(n *node, seen <-chan observation, events chan<- event)
 	t.tell = func(note string) { events <- event{node: n, note: note} }
 	t.report = func(result canary.TurnResult) { events <- event{node: n, result: &result} }
 	if n.action != test {
-		t.health.Login = t.health.Login || n.access.hasLogin // older heads do not know logins
+		t.health.Login = t.health.Login || n.access.hasLogin
 	}
 	return t
 }

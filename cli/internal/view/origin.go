@@ -207,7 +207,6 @@ func (t *ValueSources) addShared(o *Origins, g api.Group, from, kernopts string)
 	if b, ok := t.BMCSetups[g.BMCSetup]; ok {
 		o.addFields("bmcsetup.", "bmcsetup", "bmcsetup "+b.Name, b, "comment")
 	}
-	o.add("seed_seconds", t.Cluster.SeedSeconds, "cluster")
 	o.add("frontend_port", t.Cluster.FrontendPort, "cluster")
 	o.add("frontend_https", t.Cluster.FrontendHTTPS, "cluster")
 }

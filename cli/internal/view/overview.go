@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/plural"
 )
 
@@ -42,7 +41,7 @@ func (s *Screen) Overview(c api.ClusterStatus, machines int, now time.Time) {
 		}
 		rows = append(rows, [2]string{fmt.Sprintf("%s %s: %s", nodesText(len(p.Nodes)), text, p.Reason), "luna why " + p.Nodes[0]})
 	}
-	for _, w := range finding.OfCluster(c.Findings, c.Warnings) {
+	for _, w := range c.Findings {
 		rows = append(rows, [2]string{w.String()})
 	}
 	if machines > 0 {

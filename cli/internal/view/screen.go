@@ -197,8 +197,6 @@ func versionText(id string, state nodestate.NodeState) string {
 		return ""
 	case !state.Outdated:
 		return fmt.Sprintf("%.8s%s", id, settingsTexts[state.Settings])
-	case state.Wanted == "": // a head of an earlier release
-		return fmt.Sprintf("%.8s, not the newest", id)
 	}
 	return fmt.Sprintf("%.8s, wanted %.8s", id, state.Wanted)
 }

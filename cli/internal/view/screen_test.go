@@ -16,6 +16,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -43,7 +44,7 @@ func sampleStates() []nodestate.NodeState {
 	}
 	add(340, 340, nodestate.NodeState{State: nodestate.Booting, Stage: "install.download", Percent: 9, Version: "8facd5aaaaaaaaaa", Boot: ago(6), Since: ago(6), Reported: ago(5), Reason: "the download is 10 times slower than the median of the nodes"})
 	old := up
-	old.Version, old.Outdated = "b6ab9aaaaaaaaaaa", true
+	old.Version, old.Outdated, old.Wanted = "b6ab9aaaaaaaaaaa", true, "c7bc0bbbbbbbbbbb"
 	add(400, 400, old)
 	add(401, 401, nodestate.NodeState{State: nodestate.New, Reason: "the node has no MAC address"})
 	return states
@@ -114,7 +115,7 @@ func TestScreens(t *testing.T) {
 	overview := NewScreen(nil)
 	overview.Overview(api.ClusterStatus{
 		Leader: "h1", Heads: []api.Head{{State: "alive"}, {State: "alive"}, {State: "failed"}}, Nodes: countStates(states),
-		Warnings: []string{"h3: does not answer since 2026-01-02 15:04:05"},
+		Findings: finding.Each("head-failed", "h3: does not answer since 2026-01-02 15:04:05"),
 		Problems: []api.NodeProblem{
 			{Kind: nodestate.Failed, Stage: "install.partscript", Reason: "wipefs: error: /dev/nvme0n1: No such file or directory", Nodes: []string{"node181", "node182"}},
 			{Kind: nodestate.Looping, Reason: "7 boots, the previous boot ended at node.down", Nodes: []string{"node207"}},

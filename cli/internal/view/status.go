@@ -12,7 +12,6 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
-	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -39,7 +38,7 @@ func StatusText(s api.ClusterStatus, plain bool, columns int) string {
 	}
 	data.Problems = s.Problems[:len(s.Problems)-data.Hidden]
 	data.Warnings = nil
-	for _, w := range finding.OfCluster(s.Findings, s.Warnings) {
+	for _, w := range s.Findings {
 		data.Warnings = append(data.Warnings, w.String())
 	}
 	release, mixed := releases(s.Heads)

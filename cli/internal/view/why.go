@@ -73,9 +73,6 @@ func writeFinding(b *strings.Builder, f api.Finding) {
 	if len(f.Others) > 0 {
 		row("Also", SomeNodes(f.Others)+" with the same problem")
 	}
-	if len(f.Changes) == 0 && f.Change != nil { // from an older head
-		f.Changes = []api.RelatedChange{*f.Change}
-	}
 	for i, c := range f.Changes {
 		text := fmt.Sprintf("change %d by %s, %s: %s", c.ID, c.By, shortTime(c.Time), strings.Join(c.Objects[:min(len(c.Objects), shownObjects)], ", "))
 		if len(c.Objects) > shownObjects {

@@ -1,7 +1,6 @@
 package e94f7f4_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -15,9 +14,6 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 )
-
-// sampleTrees is the directory of the osimages in the samples.
-const sampleTrees = "/tmp/luna-sample/trees"
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -65,7 +61,8 @@ func ask(t *testing.T, h *agenttest.Head, method, path, body string, status int)
 	return b
 }
 
-// arrived verifies that each value of e94f7f4 is in a present answer. The exceptions are in docs/reference/older-releases.md.
+// arrived verifies that each value of e94f7f4 is in a present answer. Only seed_seconds is dropped, and ranges and empty scripts
+// have another form.
 func arrived(t *testing.T, path string, old, now any) {
 	t.Helper()
 	fields, isObject := old.(map[string]any)
@@ -101,8 +98,8 @@ func arrived(t *testing.T, path string, old, now any) {
 }
 
 // hasExport verifies that a head has all values of the sample export.
-func hasExport(t *testing.T, h *agenttest.Head, trees string) {
+func hasExport(t *testing.T, h *agenttest.Head) {
 	t.Helper()
-	old := bytes.ReplaceAll(sample(t, "export.json"), []byte(sampleTrees), []byte(trees))
+	old := sample(t, "export.json")
 	arrived(t, "export", parse[any](t, old), parse[any](t, ask(t, h, "GET", "/v1/document?secrets=true", "", 200)))
 }

@@ -96,7 +96,7 @@ func (c converter) convert(table string, v any) {
 	case "osimage":
 		o["keep_identity"] = true // the SSH host keys of the nodes must not change
 	case "group":
-		for _, script := range scripts {
+		for _, script := range []string{"prescript", "partscript", "postscript"} {
 			if o[script] == "" {
 				o[script] = nil // the stored form of an empty text
 			}

@@ -49,7 +49,7 @@ func TestRestoreKeepsEveryValue(t *testing.T) {
 		n, err := h.Network(t.Context(), "cluster")
 		return err == nil && n.DHCPHolder == "h1"
 	})
-	hasExport(t, h, sampleTrees)
+	hasExport(t, h)
 	for path, old := range parse[map[string]any](t, sample(t, "answers.json")) {
 		arrived(t, path, old, parse[any](t, ask(t, h, "GET", path+"?secrets=true", "", 200)))
 	}

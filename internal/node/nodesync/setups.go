@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
-	"time"
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/render"
@@ -103,22 +102,6 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) 
 		all.Nodes = append(all.Nodes, node)
 	}
 	return all, nil
-}
-
-// WithoutDates adapts setups to a client that ignores the expiry of accounts.
-func WithoutDates(s Setups, now time.Time) {
-	hasDates := make([]bool, len(s.Accounts))
-	for i, list := range s.Accounts {
-		for j, a := range list {
-			hasDates[i] = hasDates[i] || a.Dates != ""
-			list[j] = SetupAccount(plan.LockEnded([]plan.Account{plan.Account(a)}, now)[0])
-		}
-	}
-	for i, n := range s.Nodes {
-		if hasDates[n.Accounts] {
-			s.Nodes[i].Problems = append(n.Problems, "accounts and passwords do not expire on the node, because this luna is too old: sync with --on-head, or upgrade luna")
-		}
-	}
 }
 
 // heldReloads returns NodeSetup.Held.

@@ -8,11 +8,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/text/released"
 )
 
-// Warning is a problem of the heads, or of a setting. Package api exposes the type, so a method would be promised for ever.
+// Warning is a problem of the heads, or of a setting.
 type Warning struct {
 	Code     string            `json:"code" doc:"kind of the problem. A code never changes"`
 	Subjects map[string]string `json:"subjects,omitempty" doc:"what the problem is about, such as a network or an address"`
@@ -108,44 +106,6 @@ func Fold(all []Warning) (folded []Warning) {
 		folded[at].Heads = slices.Compact(slices.Concat(folded[at].Heads, w.Heads))
 	}
 	return folded
-}
-
-// OfCluster returns the warnings in a status. Heads up to release 2.1.0 send only the texts.
-func OfCluster(coded []Warning, texts []string) []Warning {
-	if len(coded) > 0 {
-		return coded
-	}
-	var all []Warning
-	for _, text := range texts {
-		all = append(all, fromText(text))
-	}
-	return all
-}
-
-// OfHead returns the warnings in the answer of one head. Heads up to release 2.1.0 send only the texts.
-func OfHead(head string, coded []Warning, texts []string) (all []Warning) {
-	for _, text := range texts {
-		if i := slices.IndexFunc(coded, func(w Warning) bool { return w.Text == text }); i >= 0 {
-			all = append(all, From(head, coded[i]))
-			continue
-		}
-		w := fromText(head + ": " + text)
-		w.Text = text
-		all = append(all, From(head, w))
-	}
-	return all
-}
-
-func fromText(text string) Warning {
-	code, subjects, command := released.Warning(text)
-	if k, known := KindOf(code); known {
-		return k.New(text, subjects)
-	}
-	w := New(code, text, nil)
-	if command != "" {
-		w.Remedies = []Advice{{Command: command}}
-	}
-	return w
 }
 
 // kindError is an error that is also a warning.

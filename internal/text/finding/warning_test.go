@@ -3,22 +3,21 @@ package finding
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-// h3 has release 2.1.0, which sends no codes.
-func TestFoldAcrossReleases(t *testing.T) {
-	const old = "the DNS forwarder 10.0.0.53 does not answer"
+func TestFold(t *testing.T) {
+	const other = "the DNS forwarder 10.0.0.53 does not answer"
 	silent := DNSForwarder.New("nothing comes from 10.0.0.53", Subjects{"server": "10.0.0.53"})
 	full := HeadDisk.New("no room", Subjects{"path": "/"})
-	all := slices.Concat(
-		OfHead("h1", []Warning{silent, full}, []string{silent.Text, full.Text}),
-		OfHead("h2", []Warning{full}, []string{full.Text}),
-		OfHead("h3", nil, []string{old, "keys: a new problem: luna cluster rotate"}))
-	wantTexts := []string{"h1: " + silent.Text, "h1: no room", "h2: no room", "h3: " + old, "h3: keys: a new problem: luna cluster rotate"}
+	all := []Warning{
+		From("h1", silent), From("h1", full), From("h2", full),
+		From("h3", DNSForwarder.New(other, silent.Subjects)),
+		From("h3", EndingWith(New("warning", "keys: a new problem", nil), "luna cluster rotate")),
+	}
+	wantTexts := []string{"h1: " + silent.Text, "h1: no room", "h2: no room", "h3: " + other, "h3: keys: a new problem: luna cluster rotate"}
 	if diff := cmp.Diff(wantTexts, Texts(all)); diff != "" {
 		t.Errorf("texts (-want +got):\n%s", diff)
 	}

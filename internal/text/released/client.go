@@ -2,7 +2,6 @@ package released
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
@@ -46,6 +45,3 @@ func UnknownFieldIn(text string) (name string, found bool) {
 	}
 	return m[1], true
 }
-
-// IsAboutVersion reports whether a warning of a head concerns an image version. Up to 2.1.0, only the full ID in the text shows this.
-func IsAboutVersion(warning, id string) bool { return strings.Contains(warning, id) }

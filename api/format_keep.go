@@ -1,4 +1,4 @@
-package oldclient
+package api
 
 import (
 	"context"
@@ -11,40 +11,27 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// State is the part of api.StateBackend that reads the inventory.
-type State interface {
-	Fresh(ctx context.Context) error
-	View() *inventory.Inventory
-}
-
-// Complete adds the present values that the client of a request does not know to its document. Only three cases need this, because
-// a missing field keeps its value otherwise: a copy, a replaced interface and a pruned type.
-func Complete(ctx context.Context, d *inventory.Document, mode inventory.Mode, state State) error {
-	c, isOld := ctx.Value(clientKey{}).(client)
-	if !isOld {
-		return nil
-	}
+// keepUnknown adds the present values that the client of a request does not know to its document. Only a replaced interface and a
+// pruned type need this, because a missing field keeps its value otherwise.
+func keepUnknown(ctx context.Context, d *inventory.Document, mode inventory.Mode) {
+	format := ctx.Value(formatKey{}).(int)
 	newest := sync.OnceValue(func() *inventory.Inventory {
-		_ = state.Fresh(ctx) // without a leader, the change fails later with a better error
-		return state.View()
+		_ = backend(ctx).Fresh(ctx) // without a leader, the change fails later with a better error
+		return backend(ctx).View()
 	})
-	switch mode {
-	case inventory.ModeAdd:
-		return c.completeCopy(d, newest)
-	case inventory.ModeReplace:
-		c.keepInterfaceFields(d, newest)
-	case inventory.ModePrune:
-		c.keepInterfaceFields(d, newest)
-		c.keepSections(d, newest)
+	if mode == inventory.ModeReplace || mode == inventory.ModePrune {
+		keepInterfaceFields(d, format, newest)
 	}
-	return nil
+	if mode == inventory.ModePrune {
+		keepSections(d, format, newest)
+	}
 }
 
 // keepInterfaceFields adds the later fields to the existing interfaces in a document.
-func (c client) keepInterfaceFields(d *inventory.Document, state func() *inventory.Inventory) {
+func keepInterfaceFields(d *inventory.Document, format int, state func() *inventory.Inventory) {
 	var later []string
 	for _, f := range inventory.FieldsOf("interface") {
-		if f.Since > c.format {
+		if f.Since > format {
 			later = append(later, f.Name)
 		}
 	}
@@ -53,7 +40,8 @@ func (c client) keepInterfaceFields(d *inventory.Document, state func() *invento
 	}
 	inv := state()
 	for name, g := range d.Groups {
-		for key, present := range groupOf(inv, name).Value.Interfaces {
+		stored := inventory.DocumentWith(inv, "group", name).Groups[name]
+		for key, present := range stored.Value.Interfaces {
 			if p := g.Value.Interfaces[key]; p != nil {
 				known := slices.DeleteFunc(present.Names(), func(field string) bool { return slices.Contains(later, field) })
 				*p = p.Or(present.Drop(known...))
@@ -63,12 +51,12 @@ func (c client) keepInterfaceFields(d *inventory.Document, state func() *invento
 }
 
 // keepSections adds each later section that a document lacks. The section names the present objects, and changes no field.
-func (c client) keepSections(d *inventory.Document, state func() *inventory.Inventory) {
+func keepSections(d *inventory.Document, format int, state func() *inventory.Inventory) {
 	for field, section := range reflect.ValueOf(d).Elem().Fields() {
 		since, _ := strconv.Atoi(field.Tag.Get("since"))
 		key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		object := inventory.ObjectOf(key)
-		if since <= c.format || object == "" || !section.IsNil() {
+		if since <= format || object == "" || !section.IsNil() {
 			continue
 		}
 		section.Set(reflect.MakeMap(field.Type))

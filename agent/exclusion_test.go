@@ -1,4 +1,4 @@
-package oldclient_test
+package agent_test
 
 import (
 	"encoding/json"
@@ -12,24 +12,29 @@ import (
 	"github.com/clustervision/luna/api"
 )
 
-// TestUnknownExclusions verifies that each route with a selection warns, and that each client gets the warning in one place that it prints.
+// TestUnknownExclusions verifies that each route with a selection warns, and that the answer to a change repeats the warning.
 func TestUnknownExclusions(t *testing.T) {
-	h := newHead(t)
+	h := headWithFiles(t)
 	transport := h.Client.HTTP.Transport.(*http.Transport).Clone()
-	transport.DisableCompression = true
 	t.Cleanup(transport.CloseIdleConnections)
 	// send returns the warnings in the two headers and in the body. SEL in the route stands for the selection.
 	send := func(client http.Header, route, selection string) (warning, stale string, inBody []string) {
 		method, path, _ := strings.Cut(strings.Replace(route, "SEL", url.QueryEscape(selection), 1), " ")
 		r, err := http.NewRequestWithContext(t.Context(), method, api.SocketBase+path, strings.NewReader("{}"))
-		wantError(t, err, "")
+		if err != nil {
+			t.Fatal(err)
+		}
 		r.Header = client.Clone()
 		r.Header.Set("Content-Type", "application/json")
 		answer, err := transport.RoundTrip(r)
-		wantError(t, err, "")
+		if err != nil {
+			t.Fatal(err)
+		}
 		defer answer.Body.Close()
 		b, err := io.ReadAll(answer.Body)
-		wantError(t, err, "")
+		if err != nil {
+			t.Fatal(err)
+		}
 		var w api.Written
 		_ = json.Unmarshal(b, &w) // other answers have no warnings
 		return answer.Header.Get("Luna-Warning"), answer.Header.Get(api.StaleHeader), w.Warnings
@@ -64,26 +69,7 @@ func TestUnknownExclusions(t *testing.T) {
 		}
 	}
 
-	luna20, luna21 := http.Header{"Luna-Format": {"9"}}, http.Header{"Luna-Format": {"10"}}
-	luna22 := http.Header{"Luna-Format": {"10"}, "Luna-Features": {"warnings"}}
-	ansible21 := http.Header{"Luna-Format": {"10"}, "User-Agent": {""}}
-	for _, tc := range []struct {
-		client           http.Header
-		route, selection string
-		stale            string
-		inBody           []string
-	}{
-		{curl, change, "%g,-nn2", "", []string{typo}},
-		{luna22, change, "%g,-nn2", "", []string{typo}},
-		{luna20, change, "%g,-nn2", typo, nil},
-		{luna20, list, "%g,-nn2", typo, nil},
-		{luna20, redeploy, "%g,-nn2", "", nil},
-		{luna21, change, "%g,-nn2", "", nil}, // it warns itself
-		{luna21, change, "%g,-nn[2],-x", typo, nil},
-		{ansible21, sync, "%g,-nn2", typo, nil},
-	} {
-		if _, stale, inBody := send(tc.client, tc.route, tc.selection); stale != tc.stale || !slices.Equal(inBody, tc.inBody) {
-			t.Errorf("%v, %s, %s: %q in the header and %q in the body, want %q and %q", tc.client, tc.route, tc.selection, stale, inBody, tc.stale, tc.inBody)
-		}
+	if _, _, inBody := send(curl, change, "%g,-nn2"); !slices.Equal(inBody, []string{typo}) {
+		t.Errorf("the answer to a change has the warnings %q", inBody)
 	}
 }

@@ -2,8 +2,9 @@ package rollout
 
 import (
 	"context"
-	"slices"
+	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/clustervision/luna/api"
@@ -12,44 +13,16 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// adaptToHeads replaces the cluster of the rollout if the heads are not all upgraded.
-func (r *rollout) adaptToHeads(selected []api.Deployment) error {
-	s := selected[0].Standing
-	switch {
-	case s != nil && s.Format >= inventory.FormatSentSettings:
-	case r.Settings:
-		return inventory.Errorf(inventory.KindRefused, "node", "", "the heads record the settings of nodes only after all heads are upgraded: until then, use --force instead of --settings")
-	case s != nil:
-		r.cluster = formatNine{r.cluster}
-	default:
-		r.progress("warning: other commands do not learn the results of the canaries until all heads are upgraded")
-		r.cluster = withOwnRecords(r.cluster, selected)
+// redeploy runs a rollout on a site whose heads have no records of earlier rollouts.
+func redeploy(ctx context.Context, s *site, selection string, o Options, progress func(string)) (Report, error) {
+	selected, err := s.Deployments(ctx, selection, false, inventory.Aim{})
+	if err != nil {
+		return Report{}, err
 	}
-	return nil
+	return Run(ctx, withOwnRecords(s, selected), selection, o, progress)
 }
 
-// formatNine is a Cluster whose heads may refuse the fields of later formats.
-type formatNine struct{ Cluster }
-
-// Turns implements Cluster.
-func (c formatNine) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error) {
-	r.Tests = nil
-	r.Keys = ""
-	r.Wishes = slices.Clone(r.Wishes)
-	for i := range r.Wishes {
-		r.Wishes[i].Login = false
-		r.Wishes[i].PeerLogin = false
-	}
-	r.Results = slices.Clone(r.Results)
-	for i := range r.Results {
-		r.Results[i].Login = false
-		r.Results[i].Test = ""
-		r.Results[i].GoodPeer = ""
-	}
-	return c.Cluster.Turns(ctx, r)
-}
-
-// ownRecords is a Cluster whose heads cannot store the results of canaries. The same rules then run in the memory of the command.
+// ownRecords is a Cluster that keeps the results of canaries in memory.
 type ownRecords struct {
 	Cluster
 
@@ -90,6 +63,7 @@ func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool, 
 		}
 		o.facts[s.Name] = f
 		all[i].Standing = o.ledger.Standing(f, o.peers[d.Wanted])
+		all[i].Standing.Format = inventory.FormatVersion
 		runsWanted := s.Version == d.Wanted && s.Up
 		mayBeCanary := s.State == nodestate.Booting || nodestate.IsTrying(s, d.Wanted) || runsWanted // of an earlier command
 		if !all[i].Standing.Known {
@@ -116,4 +90,16 @@ func (o *ownRecords) Turns(ctx context.Context, r canary.TurnRequest) (canary.Tu
 	defer o.mu.Unlock()
 	o.ledger.Now = time.Now()
 	return o.ledger.Handle(r), nil
+}
+
+// An old head holds back the format of the cluster, and so the records that the other heads send.
+func TestClusterWithAnOldHead(t *testing.T) {
+	s := newSite(1)
+	for _, standing := range []*canary.Standing{nil, {Format: inventory.PreviousFormat - 1}} {
+		s.machines[0].Standing = standing
+		_, err := Run(t.Context(), s, "all", defaults, func(string) {})
+		if err == nil || !strings.Contains(err.Error(), "upgrade it first") || s.restarts != nil {
+			t.Errorf("%+v: %v, restarts %q", standing, err, s.restarts)
+		}
+	}
 }
