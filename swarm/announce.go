@@ -43,8 +43,6 @@ type announceReply struct {
 	// RelayInterval is the unit of the timeouts of the relay, and Pause is the time until the next report. Both are milliseconds.
 	RelayInterval int64 `bencode:"relay interval,omitempty"`
 	Pause         int64 `bencode:"pause,omitempty"`
-	// Leave is 1 if the node must close the connections of its successors. Only older heads send this key.
-	Leave int `bencode:"leave,omitempty"`
 }
 
 // announce sends the state of the download to a tracker, with additional parameters.

@@ -159,7 +159,7 @@ func (o *lineup) connect() {
 		if from == m.assigned {
 			continue
 		}
-		if m.takesCalls && m.told.IsValid() && m.told == m.assigned {
+		if m.told.IsValid() && m.told == m.assigned {
 			o.call(m.addr)
 		}
 		m.assigned = from

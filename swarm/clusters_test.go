@@ -57,7 +57,6 @@ func TestSimulatedShapes(t *testing.T) {
 		{"nodes leave", func(s *scenario) { s.stay = time.Second }, 9, 0},
 		{"unknown racks", func(s *scenario) { s.hidesRacks, s.heads = true, min(s.heads, max(s.nodes/s.rack, 2)) }, 15, 0}, // two heads and their moved nodes can share an uplink
 		{"unknown cards", func(s *scenario) { s.hidesCards = true }, 9, 1.9},
-		{"older installers", func(s *scenario) { s.isOld = true }, 9.5, 1.1},
 		{"a head fails", func(s *scenario) { s.heads, s.headFails = s.heads+1, 4*time.Second }, 10.5, 1.6},
 		{"a node fails", func(s *scenario) { s.failed = 1 }, 9.5, 1.5},
 		{"a slow node", func(s *scenario) { s.slow = 1 }, 10, 0},

@@ -25,7 +25,7 @@ import (
 const (
 	minPiece     = 32 << 10 // with smaller pieces the protocol overhead is too large
 	maxPiece     = 4 << 20  // with larger pieces a node waits too long for its first complete piece
-	targetPieces = 1024     // an older installer delays its successors by one piece
+	targetPieces = 1024     // the piece protocol delays each successor by one piece
 	maxPieces    = 2048     // limits the hashes of a large artifact to about 100 KB
 	hashLen      = sha1.Size
 	strongLen    = 32 // of BLAKE3
@@ -56,7 +56,7 @@ type Descriptor struct {
 	// dictionary. The dictionary contains the fields above, so Validate detects damage of every field.
 	InfoHash string `json:"info_hash"`
 	// PiecesBLAKE3 has the BLAKE3 of each piece, 32 bytes each, in order. The BLAKE3 of InfoHash and these hashes follows, so
-	// Validate detects damage. Descriptors of older releases have no such hashes, and older installers ignore the field.
+	// Validate detects damage. Descriptors of older releases have no such hashes.
 	PiecesBLAKE3 []byte `json:"pieces_blake3,omitempty"`
 }
 

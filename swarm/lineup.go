@@ -80,8 +80,6 @@ type report struct {
 	id         string         // random name of the process
 	location   string         // the switch or rack of the node, or ""
 	ownNetwork bool           // the node wants only predecessors and successors in its network
-	canPause   bool           // the node follows the pause in an answer. The oldest installers report every 200 ms
-	takesCalls bool           // see [Swarm.call]
 	link       int            // speed of the node in Mbit/s, or 0
 	ahead      int            // position of the present predecessor, or 0
 	from       netip.AddrPort // the present predecessor, if any
@@ -159,12 +157,10 @@ func (o *lineup) avoid(now time.Time, m *member) {
 // pause returns the time until the next report of a node.
 func (o *lineup) pause(m *member) time.Duration {
 	switch {
-	case !m.canPause, m.lost > 0 && m.linkHealth < slow, m.assigned == localHead:
+	case m.lost > 0 && m.linkHealth < slow, m.assigned == localHead:
 		return reportInterval
 	case m.isLimited, m.from != m.assigned:
 		return o.interval()
-	case !m.takesCalls:
-		return 2 * o.interval()
 	}
 	return quietIntervals * o.interval()
 }

@@ -297,7 +297,7 @@ func TestLineupWithFaults(t *testing.T) {
 func TestWaitingNodeOfFailedHead(t *testing.T) {
 	o := newLineupTest()
 	o.add("", 19)
-	waiting := report{addr: netip.AddrPortFrom(ip(21), 1), from: netip.AddrPortFrom(ip(20), 1), position: 90, ahead: 90, canPause: true}
+	waiting := report{addr: netip.AddrPortFrom(ip(21), 1), from: netip.AddrPortFrom(ip(20), 1), position: 90, ahead: 90}
 	for range 5 {
 		o.run(reportInterval)
 		if got := o.update(o.now, waiting); got[0] != waiting.from || o.members[waiting.addr].linkHealth != healthy {
@@ -332,9 +332,9 @@ func TestQuietChainEnd(t *testing.T) {
 	var got []netip.AddrPort
 	for step := 0; len(got) == 0 || got[0] == localHead && step < 60; step++ {
 		o.late.delay, o.late.at = time.Second, o.now
-		got = o.update(o.now, report{addr: node(1), from: localHead, position: 4 * step, canPause: true})
+		got = o.update(o.now, report{addr: node(1), from: localHead, position: 4 * step})
 		for n := 2; n < 5 && step == 0; n++ {
-			o.update(o.now, report{addr: node(n), from: node(n - 1), position: 1, ahead: 1, canPause: true})
+			o.update(o.now, report{addr: node(n), from: node(n - 1), position: 1, ahead: 1})
 		}
 		o.now = o.now.Add(reportInterval)
 	}

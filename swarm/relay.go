@@ -140,15 +140,10 @@ func (r *relay) fail(p netip.AddrPort, pause time.Duration) {
 
 // set records the predecessors from the head, and ends the connection to the current predecessor if a better one is
 // usable. It reports whether a predecessor is usable.
-func (r *relay) set(predecessors []netip.AddrPort, interval time.Duration, leave bool) bool {
+func (r *relay) set(predecessors []netip.AddrPort, interval time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.predecessors, r.interval = predecessors, min(max(interval, reportInterval), maxReportInterval)
-	if leave {
-		for _, s := range r.successors {
-			s.drop()
-		}
-	}
 	best := r.usable()
 	if r.from.IsValid() && best.IsValid() && best != r.from {
 		r.change()

@@ -71,7 +71,7 @@ func (d *Download) reportTo(tracker string) (time.Duration, error) {
 	defer cancel()
 	from, failed, ahead := d.relay.report()
 	_, position := d.content.available()
-	r, err := d.announce(ctx, tracker, url.Values{
+	r, err := d.announce(ctx, tracker, url.Values{ // a head of release 2.2.0 calls a node only with "calls"
 		"numwant": {"0"}, "calls": {"1"}, "position": {strconv.Itoa(position)},
 		"oldest": {strconv.Itoa(d.content.oldest())}, "ahead": {strconv.Itoa(ahead)},
 		"from": {from.String()}, "failed": {failed.String()}, "link": {strconv.Itoa(d.swarm.linkTo(tracker))},
@@ -93,7 +93,7 @@ func (d *Download) reportTo(tracker string) (time.Duration, error) {
 			predecessors = append(predecessors, addr)
 		}
 	}
-	if len(predecessors) == 0 || !d.relay.set(predecessors, time.Duration(r.RelayInterval)*time.Millisecond, r.Leave > 0) {
+	if len(predecessors) == 0 || !d.relay.set(predecessors, time.Duration(r.RelayInterval)*time.Millisecond) {
 		return 0, errNoPredecessor
 	}
 	return pause, nil

@@ -19,7 +19,7 @@ import (
 // verified these bytes yet. A heartbeat is a frame without data.
 //
 // In the piece protocol, the position is the index of a piece (4 bytes). A frame is the index (4 bytes) and the verified
-// piece. A heartbeat is only the index noPiece. Older releases know only this protocol.
+// piece. A heartbeat is only the index noPiece. A node uses this protocol after a wrong piece.
 //
 // A call of a head has the form of a request of the piece protocol, and gets no answer. See [Swarm.call].
 const (
@@ -75,7 +75,7 @@ func (s *Swarm) serveRelay(c socket) {
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	to := &successor{
-		Download: d, mover: newMover(d.content.file), raw: raw, isStream: greeting == streamGreeting, drop: cancel,
+		Download: d, mover: newMover(d.content.file), raw: raw, isStream: greeting == streamGreeting,
 		wake: make(chan struct{}, 1), heartbeat: time.NewTimer(0), offset: int64(position), end: int64(position),
 	}
 	defer to.heartbeat.Stop()
@@ -90,7 +90,6 @@ type successor struct {
 	mover     *mover
 	raw       syscall.RawConn
 	isStream  bool
-	drop      context.CancelFunc
 	wake      chan struct{} // receives a value if run has work
 	heartbeat *time.Timer
 

@@ -32,7 +32,6 @@ type scenario struct {
 	uplinkMbit   float64 // of each rack
 	hidesRacks   bool
 	hidesCards   bool
-	isOld        bool          // the installers take no calls
 	spread       time.Duration // from the first to the last arrival
 	stay         time.Duration // of a node with the complete image. 0: forever
 	headFails    time.Duration // when the head of the first node loses power, or 0
@@ -259,7 +258,7 @@ func (s *simulation) report(n, head *simulatedNode) {
 		}
 		return p.addr
 	}
-	r := report{addr: n.addr, location: n.location, canPause: true, takesCalls: !s.isOld, link: s.card(1000), position: s.position(n), ahead: s.position(n.from)}
+	r := report{addr: n.addr, location: n.location, link: s.card(1000), position: s.position(n), ahead: s.position(n.from)}
 	if n.from != nil {
 		r.from = address(n.from)
 	}

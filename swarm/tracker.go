@@ -172,8 +172,7 @@ func parseReport(q url.Values) (r *report, err error) {
 			return nil, fmt.Errorf("%s %q is not the index of a piece", name, q.Get(name))
 		}
 	}
-	r.canPause, r.takesCalls = q.Has("ahead"), q.Has("calls")
-	for name, to := range map[string]*int{"ahead": &r.ahead, "link": &r.link} { // older installers send neither
+	for name, to := range map[string]*int{"ahead": &r.ahead, "link": &r.link} {
 		n, _ := strconv.ParseUint(q.Get(name), 10, 24)
 		*to = int(n)
 	}
