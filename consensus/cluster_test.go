@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -37,6 +38,8 @@ var loopback = netip.MustParseAddr("127.0.0.1")
 
 // list is a state machine for tests. The state is the list of commands.
 type list struct {
+	isOld bool // the list cannot read the line unreadable
+
 	mu    sync.Mutex
 	lines []string
 }
@@ -45,6 +48,9 @@ type list struct {
 const expensive = "expensive"
 
 func (l *list) Apply(log *raft.Log) any {
+	if string(log.Data) == unreadable && l.isOld {
+		return errUnreadable
+	}
 	if string(log.Data) == expensive {
 		time.Sleep(minReplay + time.Millisecond)
 	}
@@ -66,6 +72,9 @@ func (l *list) Restore(src io.ReadCloser) error {
 	var lines []string
 	if err := json.NewDecoder(src).Decode(&lines); err != nil {
 		return err
+	}
+	if l.isOld && slices.Contains(lines, unreadable) {
+		return errUnreadable
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

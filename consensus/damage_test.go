@@ -54,7 +54,7 @@ func readContents(dir string) (c contents, err error) {
 	}
 	defer func() { err = errors.Join(err, disk.close()) }()
 	state := new(list)
-	if err := disk.restore(&machine{fsm: state}, quietLog()); err != nil {
+	if err := disk.restore(newMachine(state), quietLog()); err != nil {
 		return c, err
 	}
 	c.values, c.state = disk.store.values, state.all()
@@ -82,7 +82,8 @@ func makeContents(t testing.TB, dir string) contents {
 	}
 	disk, err := openTestStorage(dir)
 	must(err)
-	m := &machine{fsm: new(list), file: disk.applied}
+	m := newMachine(new(list))
+	m.file = disk.applied
 	_, trans := raft.NewInmemTransport("h1")
 	defer trans.Close()
 	voters := raft.Configuration{Servers: []raft.Server{{ID: "h1", Address: "127.0.0.1:1"}, {ID: "h2", Address: "127.0.0.1:2"}}}

@@ -30,7 +30,8 @@ type Peer struct {
 // New opens the ports, restores the state machine from disk and starts raft and gossip. The head
 // answers remote heads from now on, and may become leader. The caller must call Run or Close.
 //
-// After New, raft calls the state machine from its own goroutine.
+// After New, raft calls the state machine from its own goroutine. If Apply or Restore of the state machine returns an error, the
+// head applies nothing more, and New or Run returns the error.
 func New(cfg Config, machine raft.FSM) (_ *Peer, err error) {
 	if err := cfg.prepare(); err != nil {
 		return nil, err
@@ -83,10 +84,11 @@ func (p *Peer) Run(ctx context.Context) error {
 	})
 	select {
 	case <-running.Done(): // ctx has ended, or a part has failed
+	case <-p.machine.running.Done():
 	case <-p.closing:
 	}
 	cancel()
-	err := parts.Wait()
+	err := errors.Join(p.machine.halted(), parts.Wait())
 	select {
 	case <-p.closing:
 	default:

@@ -95,7 +95,7 @@ func Recover(cfg Config, fsm raft.FSM) (err error) {
 	self := raft.ServerAddress(netip.AddrPortFrom(cfg.Advertise, uint16(cfg.RaftPort)).String())
 	_, trans := raft.NewInmemTransport(self) // only encodes the address
 	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: conf.LocalID, Address: self}}}
-	if err := raft.RecoverCluster(conf, &machine{fsm: fsm}, disk.store, disk.store, disk.snaps, trans, alone); err != nil {
+	if err := raft.RecoverCluster(conf, newMachine(fsm), disk.store, disk.store, disk.snaps, trans, alone); err != nil {
 		return fmt.Errorf("recovering from %s: %w", cfg.Dir, err)
 	}
 	return nil

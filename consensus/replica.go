@@ -73,7 +73,7 @@ func openReplica(cfg *Config, fsm raft.FSM, trans *transport, logger hclog.Logge
 		reads:   &reads{core: c},
 		voters:  &voters{core: c, log: cfg.Logger},
 		storage: disk,
-		machine: &machine{fsm: fsm},
+		machine: newMachine(fsm),
 		closed:  make(chan struct{}),
 	}
 	if err := r.restore(r.machine, cfg.Logger); err != nil {
@@ -194,6 +194,9 @@ func (r *core) propose(ctx context.Context, log raft.Log) (any, uint64, error) {
 		future = r.raft.ApplyLog(log, enqueue)
 		return future
 	})
+	if err == nil {
+		err, _ = future.Response().(error) // the state machine has halted
+	}
 	if err != nil {
 		return nil, 0, r.explain(err)
 	}

@@ -87,6 +87,9 @@ func (s *storage) restore(m *machine, log *slog.Logger) error {
 			m.Apply(&entry)
 		}
 	}
+	if err := m.halted(); err != nil {
+		return err
+	}
 	m.restored = max(applied, snapshot)
 	// raft sends the newest snapshot to remote heads, and must not find a damaged one.
 	for _, path := range damaged {
