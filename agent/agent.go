@@ -72,7 +72,7 @@ type oldDataError string
 func (oldDataError) Unwrap() error { return ErrMismatch }
 
 func (dir oldDataError) Error() string {
-	return fmt.Sprintf(`%s has the data of release e94f7f4 of Luna. The data is intact and was not changed: do not delete it. This release reads the data from a backup (docs/from-e94f7f4.md):
+	return fmt.Sprintf(`%s has the data of release e94f7f4 of Luna. The data is intact and was not changed: do not delete it. This release reads the data from a backup (docs/upgrade.md):
 1. With the agents of e94f7f4 running, on one head: luna cluster backup /root/luna.backup
 2. Stop the agents on all heads.
 3. On each head: mv %[1]s %[1]s.e94f7f4 && mkdir -m 700 %[1]s && cp -al %[1]s.e94f7f4/artifacts %[1]s/

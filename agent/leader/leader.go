@@ -171,22 +171,10 @@ func (l *leader) stepDown(ctx context.Context, inv *inventory.Inventory) {
 	}
 }
 
-// raiseFormat starts the newest format of the log when every head supports the format. Each head announces the
-// newest supported format in gossip.
+// raiseFormat starts the newest format of the log when every head supports the format.
 func (l *leader) raiseFormat(ctx context.Context, inv *inventory.Inventory) {
-	if inv.Format() >= inventory.FormatVersion {
+	if inv.Format() >= inventory.FormatVersion || !l.mesh.AllUpgraded() {
 		return
-	}
-	supports := map[string]bool{l.mesh.Name: true}
-	for _, p := range l.mesh.Peer.Members() {
-		if p.State == consensus.Alive && p.Format >= inventory.FormatVersion {
-			supports[p.Name] = true
-		}
-	}
-	for h := range inv.Heads() {
-		if !supports[h.Name] {
-			return
-		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()

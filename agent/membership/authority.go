@@ -78,8 +78,8 @@ func (a *Authority) Admit(ctx context.Context, r api.AdmitRequest) (api.AdmitRep
 	if r.Protocol != api.ProtocolVersion {
 		return refuse("head '%s' runs luna %s, which uses protocol version %d, and '%s' runs %s with version %d: install the same release on both", r.Name, r.Version, r.Protocol, m.Name, m.Config.Version, api.ProtocolVersion)
 	}
-	if have := m.View().Format(); r.Format < have || r.Format == inventory.ObsoleteFormat {
-		return refuse("head '%s' runs luna %s, which supports log format %d, and the cluster uses format %d: install luna %s on it", r.Name, r.Version, r.Format, have, m.Config.Version)
+	if r.Format < inventory.FormatVersion { // the format of the cluster can rise at any time
+		return refuse("head '%s' runs luna %s, which is older than luna %s on head '%s': install luna %[3]s on it", r.Name, r.Version, m.Config.Version, m.Name)
 	}
 	if err := voteRemoved(m, r.Name); err != nil {
 		return api.AdmitReply{}, err

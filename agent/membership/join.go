@@ -15,7 +15,6 @@ import (
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/pki"
 )
@@ -126,8 +125,8 @@ func (l *Lifecycle) requestAdmission(ctx context.Context, c *api.Client, local n
 func (l *Lifecycle) admit(ctx context.Context, c *api.Client, r api.AdmitRequest) (api.AdmitReply, error) {
 	probe := *c
 	probe.DryRun, probe.Local = true, true
-	if _, err := probe.Admit(ctx, r); err != nil && strings.Contains(err.Error(), released.NoDryRun) {
-		return api.AdmitReply{}, l.refuse("the cluster runs release e94f7f4, which cannot work with this release: run `luna cluster backup FILE` there, stop its heads, and run `luna cluster restore FILE` here (see docs/from-e94f7f4.md)")
+	if _, err := probe.Admit(ctx, r); err != nil && strings.Contains(err.Error(), "this cannot be tried dry") {
+		return api.AdmitReply{}, l.refuse("the cluster runs release e94f7f4, which cannot work with this release: run `luna cluster backup FILE` there, stop its heads, and run `luna cluster restore FILE` here (see docs/upgrade.md)")
 	}
 	return c.Admit(ctx, r)
 }

@@ -16,9 +16,10 @@ import (
 // vote of a fit head helps a majority. A head serves if nodes are sent to the head. A fit head is able to take
 // over a duty if the head serves.
 type Members struct {
-	name string
-	peer *consensus.Peer
-	view func() *inventory.Inventory
+	name    string
+	version string
+	peer    *consensus.Peer
+	view    func() *inventory.Inventory
 }
 
 // Alive returns the names of the live heads. The local head is included.

@@ -88,7 +88,7 @@ func New(cfg *config.Config, machine *fsm.Machine, o Options) (*Mesh, error) {
 	if m.Peer, err = consensus.New(cc, machine); err != nil {
 		return nil, fmt.Errorf("open raft and gossip: %w", err)
 	}
-	m.Members = &Members{name: cfg.Name, peer: m.Peer, view: machine.View}
+	m.Members = &Members{name: cfg.Name, version: cfg.Version, peer: m.Peer, view: machine.View}
 	m.Clocks = &Clocks{name: cfg.Name, local: cfg.Now, members: m.Members}
 	m.Monitor = &Monitor{
 		name: cfg.Name, generation: id.Generation, holderTimeout: holderTimeout(cfg.Timing), peer: m.Peer, view: machine.View,

@@ -55,7 +55,7 @@ func (m *Monitor) State() State {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return stateOf(conditions{
-		removed: m.removed || exists && !listed && m.listed, superseded: m.successor != "", diskFailed: diskFailed,
+		removed: m.removed || exists && !listed && m.listed, superseded: m.successor != "", diskFailed: diskFailed, tooOld: isTooOld(inv.Format()),
 		sinceCheck: time.Since(m.checked), sinceStart: time.Since(m.started), sinceContact: contact,
 		sinceConfirmed: time.Since(m.confirmed), confirmed: m.confirmed.After(m.doubted),
 		delay: time.Until(m.delayEnd), holderTimeout: m.holderTimeout, keysReplaced: m.keysReplaced,

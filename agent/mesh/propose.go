@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -24,7 +25,11 @@ const largeCommand = 64 << 10
 // the change on the same head. If the disk of the local head fails, Propose returns after the commit and marks
 // the answer as stale.
 func (r *Replica) Propose(ctx context.Context, by inventory.Asker, c inventory.Command) (inventory.Result, error) {
-	res, err := r.ProposeFormat(ctx, by, c, r.View().Format())
+	if err := r.checkUpgrade(ctx, c); err != nil {
+		return inventory.Result{}, err
+	}
+	format := cmp.Or(r.View().Format(), inventory.PreviousFormat) // a head that is joining must not raise the format
+	res, err := r.ProposeFormat(ctx, by, c, format)
 	if err == nil && res.Entry != 0 {
 		if e, ok := r.View().Entry(res.Entry); ok { // missing if the disk of the local head fails
 			api.LogChange(ctx, r.log, e)

@@ -39,6 +39,10 @@ const (
 	// Returned: the head is cut off, and has started a short time ago. It may have missed changes while it was down, so
 	// installations wait for the other heads.
 	Returned
+	// Upgrading: the head is current, but the format of the cluster is older than the previous release.
+	Upgrading
+	// UpgradingCutOff is Upgrading without contact to a leader.
+	UpgradingCutOff
 )
 
 // Rights are the permissions of a head in a state.
@@ -70,6 +74,9 @@ var rights = map[State]Rights{
 	DiskFailed:   {Member: true, Text: "cannot store the newest state"},
 	Removed:      {},
 	Superseded:   {},
+
+	Upgrading:       {Member: true, Newest: true, Text: "boots no nodes until all heads are upgraded: see `luna status`"},
+	UpgradingCutOff: {Member: true, Text: "without quorum, and boots no nodes until all heads are upgraded: see `luna status`"},
 }
 
 // Rights returns the permissions of a head in the state.
@@ -77,7 +84,7 @@ func (s State) Rights() Rights { return rights[s] }
 
 // IsCutOff reports whether the head has no contact to a leader.
 func (s State) IsCutOff() bool {
-	return s == Returned || s == CutOff || s == Expired || s == KeysReplaced
+	return s == Returned || s == CutOff || s == Expired || s == KeysReplaced || s == UpgradingCutOff
 }
 
 // conditions are the inputs of stateOf. Durations count from the event until now.
@@ -85,6 +92,7 @@ type conditions struct {
 	removed    bool // the inventory lists the local head no more, or a remote head has said so
 	superseded bool // a head of a later generation exists
 	diskFailed bool
+	tooOld     bool // the format of the cluster: see isTooOld
 
 	sinceCheck     time.Duration // the last check that the process runs
 	sinceStart     time.Duration // the start, or the end of the last pause of the process
@@ -110,6 +118,8 @@ func stateOf(c conditions) State {
 		switch {
 		case c.keysReplaced:
 			return KeysReplaced
+		case c.tooOld:
+			return UpgradingCutOff
 		case c.sinceConfirmed >= inventory.RetiredFor:
 			return Expired
 		case c.delay > 0:
@@ -117,7 +127,10 @@ func stateOf(c conditions) State {
 		}
 		return CutOff
 	case c.confirmed && c.sinceConfirmed <= confirmTimeout && c.sinceContact <= contactTimeout:
-		if c.sinceContact >= c.holderTimeout {
+		switch {
+		case c.tooOld:
+			return Upgrading
+		case c.sinceContact >= c.holderTimeout:
 			return LeaderSilent
 		}
 		return Current

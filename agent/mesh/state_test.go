@@ -36,6 +36,8 @@ func TestStateOf(t *testing.T) {
 		"disk failed, cut off":               {func(c *conditions) { c.diskFailed, c.sinceContact = true, long }, CutOff},
 		"removed":                            {func(c *conditions) { c.removed = true }, Removed},
 		"removed and cut off":                {func(c *conditions) { c.removed, c.sinceContact = true, long }, Removed},
+		"format too old":                     {func(c *conditions) { c.tooOld = true }, Upgrading},
+		"format too old, cut off":            {func(c *conditions) { c.tooOld, c.sinceContact = true, long }, UpgradingCutOff},
 		"superseded":                         {func(c *conditions) { c.superseded = true }, Superseded},
 	} {
 		c := conditions{sinceStart: long, confirmed: true, holderTimeout: holderTimeout(consensus.DefaultTiming())}

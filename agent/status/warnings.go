@@ -30,6 +30,9 @@ func (r *Reporter) headWarnings(s api.ClusterStatus) (all []finding.Warning) {
 		}
 		all = append(all, h.Findings...)
 	}
+	if err := r.mesh.UnfinishedUpgrade(); err != nil {
+		all = append(all, finding.New("upgrade-unfinished", err.Error(), nil))
+	}
 	if s.Leader == "" {
 		all = append(all, finding.NoQuorum.New("there is no leader, so nothing can be changed: "+r.mesh.WhyNoChange(), nil))
 	}
