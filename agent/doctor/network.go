@@ -27,8 +27,6 @@ const (
 	// listenTime is the time for answers of DHCP servers, and for packets of the spanning tree. dnsmasq pings an address for
 	// three seconds before the offer. A switch sends a BPDU every two seconds.
 	listenTime = 5 * time.Second
-	// startDelay is the longest time between the starts of the tests on two heads.
-	startDelay = 3 * time.Second
 	// fileTimeout bounds a download.
 	fileTimeout = 5 * time.Second
 	// foreignPeriod is the age of accepted offers of a foreign DHCP server that are reported.
@@ -77,7 +75,6 @@ type result struct {
 	Delay time.Duration `json:"delay,omitempty"` // forward delay of the spanning tree; 0: no spanning tree
 	Node  string        `json:"node,omitempty"`  // node with the problem
 
-	// Heads up to release 2.1.0 do not send these facts.
 	Own    netip.Prefix `json:"own,omitzero"`      // address of Head in Network, if its netmask is wrong
 	MACs   string       `json:"macs,omitempty"`    // that answer for Addr
 	OfHead bool         `json:"of_head,omitempty"` // Addr belongs to Head
@@ -136,11 +133,9 @@ func (d *Doctor) test(ctx context.Context) []result {
 			run(r, testDHCP, func(r *result) error {
 				servers, err := probeDHCP(&device, n)
 				for _, s := range servers {
-					if _, isHead := inv.HeadAt(s.Addr); !isHead { // heads with an earlier release answer
-						found := *r
-						found.Addr, found.Problem = s.Addr, "the server answers a test request from its MAC address "+string(s.MAC)
-						all.add(found)
-					}
+					found := *r
+					found.Addr, found.Problem = s.Addr, "the server answers a test request from its MAC address "+string(s.MAC)
+					all.add(found)
 				}
 				return err
 			})
@@ -219,9 +214,6 @@ func (d *Doctor) acceptedOffers(ctx context.Context) []result {
 // awaitProbe checks that the DHCP server of the local head receives the test request of any remote head.
 func (d *Doctor) awaitProbe(ctx context.Context, r *result) error {
 	since := time.Now() // an earlier request can be from the previous test
-	if d.mesh.View().Format() < inventory.FormatRepeatedProbes {
-		since = since.Add(-startDelay)
-	}
 	if !mesh.Sleep(ctx, listenTime) {
 		return ctx.Err()
 	}

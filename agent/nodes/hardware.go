@@ -32,14 +32,6 @@ func (r hardwareReports) add(n *inventory.Node, reported plan.Hardware) {
 // hardwareRecord returns what the heads can store of a report, and whether it differs from the stored record.
 func hardwareRecord(inv *inventory.Inventory, n *inventory.Node, reported plan.Hardware) (_ inventory.HardwareRecord, isNew bool) {
 	record := inventory.HardwareRecord{Node: n.ID, MAC: n.MAC, Hardware: hardware.Limited(reported)}
-	if inv.Format() < inventory.FormatMicrocode {
-		record.MAC = ""
-		record.Microcode = ""
-	}
-	if inv.Format() < inventory.FormatUEFICAs {
-		record.SecureBoot = false
-		record.UEFICAs = nil
-	}
 	known, ok := inv.Hardware(n.ID)
 	return record, !ok || known.MAC != record.MAC || !hardware.Same(known.Hardware, record.Hardware)
 }

@@ -7,23 +7,20 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// A value that the format cannot store must not cause a command at each boot.
+// The same hardware must not cause a command at each boot.
 func TestHardwareRecord(t *testing.T) {
 	const mac = "52:54:00:00:00:01"
 	for _, test := range []struct {
-		format int
-		mac    inventory.MAC
-		cpus   string
-		isNew  bool
+		mac   inventory.MAC
+		cpus  string
+		isNew bool
 	}{
-		{8, "", "", false},
-		{9, "", "", true},
-		{9, mac, "amd", false},
-		{9, "52:54:00:00:00:02", "amd", true},
-		{9, mac, "intel-06-55-04-80", true},
+		{"", "", true},
+		{mac, "amd", false},
+		{"52:54:00:00:00:02", "amd", true},
+		{mac, "intel-06-55-04-80", true},
 	} {
 		tx := inventory.Empty().Begin()
-		tx.Put(&inventory.Sequence{Format: test.format})
 		tx.Put(&inventory.HardwareRecord{Node: 1, MAC: test.mac, Hardware: plan.Hardware{Microcode: test.cpus}})
 		n := &inventory.Node{ID: 1}
 		n.MAC = mac
@@ -34,13 +31,10 @@ func TestHardwareRecord(t *testing.T) {
 }
 
 func TestHardwareRecordWithCAs(t *testing.T) {
-	for format, want := range map[int]bool{8: false, 9: true} {
-		tx := inventory.Empty().Begin()
-		tx.Put(&inventory.Sequence{Format: format})
-		tx.Put(&inventory.HardwareRecord{Node: 1})
-		reported := plan.Hardware{SecureBoot: true, UEFICAs: []string{"CA"}}
-		if _, isNew := hardwareRecord(tx.Commit(1), &inventory.Node{ID: 1}, reported); isNew != want {
-			t.Errorf("format %d: got %t", format, isNew)
-		}
+	tx := inventory.Empty().Begin()
+	tx.Put(&inventory.HardwareRecord{Node: 1})
+	reported := plan.Hardware{SecureBoot: true, UEFICAs: []string{"CA"}}
+	if _, isNew := hardwareRecord(tx.Commit(1), &inventory.Node{ID: 1}, reported); !isNew {
+		t.Error("the settings of Secure Boot are not stored")
 	}
 }

@@ -271,8 +271,7 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 		if !on && n.ServesDHCP() && n.IsRouted(inv) {
 			addr = self.AddressFor(n.Prefix) // a DHCP relay sends the requests to this address
 		}
-		hasDHCPv6 := n.ServesDHCP() && inv.Format() >= inventory.FormatDHCPv6
-		if addr.BitLen() != n.Prefix.Addr().BitLen() || addr.Is6() && !hasDHCPv6 {
+		if addr.BitLen() != n.Prefix.Addr().BitLen() || addr.Is6() && !n.ServesDHCP() {
 			continue
 		}
 		if cfg.Specific() && addr != cfg.Bind {

@@ -12,7 +12,6 @@ import (
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
@@ -110,7 +109,7 @@ func (r *reports) take(n *inventory.Node, report boot.Report) {
 	s := nodestate.OfReport(inv, n, plan.ReportOf[inventory.BMCLogin](report))
 	s.Time = now
 	s.Head = r.mesh.Name
-	s.Topics = storableTopics(inv, report)
+	s.Topics = report.Topics
 	if report.BMC != nil {
 		r.logins.Add(n, *report.BMC)
 	}
@@ -131,14 +130,6 @@ func (r *reports) take(n *inventory.Node, report boot.Report) {
 	}
 	r.mesh.Log.Info("node report", "node", n.Name, "stage", s.Stage, "failed", s.Failed, "message", s.Message, "problems", len(s.Problems))
 	r.add(n.Name, s, report.Percent)
-}
-
-// storableTopics returns the topics of a report, if the format of the cluster has them.
-func storableTopics(inv *inventory.Inventory, report boot.Report) []problem.Topic {
-	if inv.Format() < inventory.FormatProblemTopics {
-		return nil
-	}
-	return report.Topics
 }
 
 // add adds a new stage. The stages after a download keep its percentage, because people see the percentage

@@ -59,21 +59,6 @@ func TestMergeReports(t *testing.T) {
 	}
 }
 
-// TestTopicsOfProblems: the heads can propose a report during an upgrade. The topics stay as long as their problems.
-func TestTopicsOfProblems(t *testing.T) {
-	report := boot.Report{Problems: []string{"a text"}, Topics: []problem.Topic{{Kind: problem.File, Subject: "/a"}}}
-	for format, want := range map[int][]problem.Topic{9: nil, 10: report.Topics} {
-		tx := inventory.Empty().Begin()
-		tx.Put(&inventory.Sequence{Format: format})
-		s := inventory.Status{Stage: boot.StageSuccess, Run: "r", Problems: report.Problems, Topics: storableTopics(tx.Commit(1), report)}
-		c := inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n", Status: s}}}
-		_, err := inventory.Envelope{Version: format, Command: c}.Encode()
-		if later := (inventory.Status{Stage: "job.ready"}).Replacing(s); err != nil || !slices.Equal(later.Topics, want) {
-			t.Errorf("format %d has the topics %v: %v", format, later.Topics, err)
-		}
-	}
-}
-
 // TestBeginsBoot: a firmware that repeats its requests, and iPXE after the firmware, stay in the same boot.
 func TestBeginsBoot(t *testing.T) {
 	now := time.Now()
@@ -169,4 +154,12 @@ func TestStoredReports(t *testing.T) {
 			t.Errorf("%d commands for %d boots", got, nodes)
 		}
 	})
+}
+
+// TestTopicsOfProblems: the topics stay as long as their problems.
+func TestTopicsOfProblems(t *testing.T) {
+	s := inventory.Status{Stage: boot.StageSuccess, Run: "r", Problems: []string{"a text"}, Topics: []problem.Topic{{Kind: problem.File, Subject: "/a"}}}
+	if later := (inventory.Status{Stage: "job.ready"}).Replacing(s); !slices.Equal(later.Topics, s.Topics) {
+		t.Errorf("the topics are %v, want %v", later.Topics, s.Topics)
+	}
 }

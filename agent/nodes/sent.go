@@ -31,9 +31,6 @@ func mergeSent(older, newer []inventory.SentRecord) []inventory.SentRecord {
 }
 
 func (r sentRecords) add(inv *inventory.Inventory, n *inventory.Node, part string) {
-	if inv.Format() < inventory.FormatSentSettings {
-		return
-	}
 	record := nodeconfig.Record(inv, n, part, r.mesh.Clocks.Now())
 	r.batch.Add(n.Name, []inventory.SentRecord{record}, mesh.Urgent)
 }
@@ -49,7 +46,7 @@ func awaitPlanRecord(ctx context.Context, m *mesh.Mesh, n *inventory.Node, boot 
 	_ = m.WaitFor(ctx, func(inv *inventory.Inventory) bool { // the node continues without the record too
 		sent, _ := inv.StoredStatus(n.ID).SentFor(boot)
 		isStored := inv.FinishedBoots(n.ID) > boot // by another head, which has already waited
-		return sent.Files != "" || isStored || inv.Format() < inventory.FormatSentSettings
+		return sent.Files != "" || isStored
 	})
 }
 

@@ -103,7 +103,7 @@ func (p *pinger) refreshNode(id inventory.ID, now time.Time) {
 	if ok {
 		from, ok = boothistory.RunsFrom(n, status)
 	}
-	if ok && (status.MayRun() || p.inv.Format() >= inventory.FormatLocalBoots) { // earlier formats would ignore the answer
+	if ok {
 		address = p.addressOf(n)
 	}
 	t := p.byNode[id]

@@ -62,9 +62,6 @@ func (g sshGuard) Trust(fingerprint string) error {
 
 // Login records a refused login, and pauses this login.
 func (g sshGuard) Login(ctx context.Context, l bmc.Login, try func() error) error {
-	if g.mesh.View().Format() < inventory.FormatSSHConsoles {
-		return errors.New("the console needs SSH, and a head of an older release cannot store the host key: upgrade all heads")
-	}
 	unlock, err := g.lock(ctx, g.node.ID)
 	if err != nil {
 		return err

@@ -70,10 +70,7 @@ func (g *guard) Login(ctx context.Context, l bmc.Login, try func() error) error 
 		g.forgive(l)
 		g.outdated = g.state(g.node.ID).Refused
 	case errors.Is(err, bmc.ErrLogin):
-		refusal := inventory.RefusedLogin{Login: sum.own.Login, Count: sum.own.Count + 1, At: g.mesh.Clocks.Now().UTC()}
-		if g.mesh.View().Format() >= inventory.FormatBMCSetup {
-			refusal.User = l.User
-		}
+		refusal := inventory.RefusedLogin{Login: sum.own.Login, Count: sum.own.Count + 1, At: g.mesh.Clocks.Now().UTC(), User: l.User}
 		g.update(g.node.ID, func(s *inventory.RedfishState) {
 			s.Refused = append(slices.DeleteFunc(s.Refused, same), refusal)
 			s.Refused = s.Refused[max(0, len(s.Refused)-maxRefused):]

@@ -44,8 +44,7 @@ func (l *Logins) add(n *inventory.Node, s sighting) {
 
 // AddVLAN records the VLAN ID that an installer has set in a node's BMC, unless the inventory has the same ID.
 func (l *Logins) AddVLAN(n *inventory.Node, id int) {
-	inv := l.mesh.View()
-	if inv.Format() >= inventory.FormatBMCVLANs && inv.RecordedVLAN(n) != id {
+	if l.mesh.View().RecordedVLAN(n) != id {
 		l.vlans.Add(n.Name, id, loginDelay)
 	}
 }

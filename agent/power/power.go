@@ -253,7 +253,7 @@ func (p *Controller) switched(n *inventory.Node, op bmc.Op, o bmc.Outcome, begin
 	case o.Err != nil:
 		return nil
 	case op == bmc.Shutdown && !o.Verified:
-		return nodestate.Shutdown(inv, n, begin)
+		return nodestate.Shutdown(n, begin)
 	case op == bmc.Off, op == bmc.Shutdown:
 		return nodestate.SwitchOff(n, p.mesh.Clocks.Now().UTC())
 	case op == bmc.Cycle, op == bmc.Reset, op == bmc.On && !seemsOn(nodestate.StatusOf(inv, n), begin):

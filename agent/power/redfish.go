@@ -54,7 +54,7 @@ func (s *services) update(node inventory.ID, change func(*inventory.RedfishState
 // save stores the changed states. After a failure, the next call stores the states. The calls take turns, because an older state
 // that arrives last would lack a refusal.
 func (s *services) save(ctx context.Context) {
-	if len(s.changed()) == 0 || s.mesh.View().Format() < inventory.FormatRedfish {
+	if len(s.changed()) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)

@@ -278,7 +278,7 @@ func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f
 	if w.Login {
 		a.Keys = r.Keys
 	}
-	a.WasWell = !l.isBroken(w, f) && !storedState(last).MayBeBroken()
+	a.WasWell = !l.isUnwell(w, f) && !storedState(last).MayBeBroken()
 	if !f.Local {
 		a.System = f.Wanted
 		a.Kexec = r.Kexec && w.Restart && d.noKexec == ""

@@ -296,7 +296,7 @@ func TestFailures(t *testing.T) {
 }
 
 func TestFailureFromBeforeTheUpgrade(t *testing.T) {
-	s := newSite(t, inventory.FormatRollouts, basicSite)
+	s := newSite(t, 9, basicSite)
 	s.pack("compute")
 	s.loseSSH("", "n1")
 	if s.verdict("n2") != "refused" {

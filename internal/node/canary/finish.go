@@ -126,7 +126,7 @@ func (l *Ledger) prove(s inventory.System, a inventory.Attempt, f Facts, r TurnR
 // changed proves only what the files say about other nodes.
 func (l *Ledger) proveValues(t *inventory.Trial, a inventory.Attempt, f Facts) {
 	hasTriedNothing := t.Returned && a.Change == ""
-	if hasTriedNothing || l.inv.Format() < inventory.FormatSentSettings {
+	if hasTriedNothing {
 		return
 	}
 	hasTriedOnlyLists := t.Returned && a.Change == changesLists

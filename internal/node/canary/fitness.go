@@ -11,12 +11,8 @@ import (
 // This file has one rule: only a healthy node can condemn a change. A node that a change has damaged stands for the healthy node
 // that it was. Every other node is unwell: it goes last, and its failure concerns only itself.
 
-// isUnwell reports whether a failure in the next turn of a node would say nothing about a change. Earlier formats cannot record this.
+// isUnwell reports whether a failure in the next turn of a node would say nothing about a change.
 func (l *Ledger) isUnwell(w TurnWish, f Facts) bool {
-	return l.inv.Format() >= inventory.FormatMaintenance && l.isBroken(w, f)
-}
-
-func (l *Ledger) isBroken(w TurnWish, f Facts) bool {
 	a := l.attempt(f.ID)
 	stillFailsTest := a.Failure.Check != "" && a.Failure.Reported.Equal(f.State.Reported)
 	switch {

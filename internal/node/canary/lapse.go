@@ -31,9 +31,6 @@ type turnOfNode struct {
 
 // Check is called every RenewInterval with the state of the local head.
 func (w *Lapses) Check(ctx context.Context, inv *inventory.Inventory, now time.Time) error {
-	if inv.Format() < inventory.FormatFailedVersions {
-		return nil
-	}
 	earlier := w.troubled
 	w.troubled = map[turnOfNode]time.Duration{}
 	var open []*inventory.Node

@@ -46,7 +46,7 @@ func (l *Ledger) promotesElsewhere(c inventory.Canary, f Facts) bool {
 // describeAim adds what a rollout needs to keep its version, and to tell people about drafts.
 func (v *View) describeAim(s *Standing, n *inventory.Node, f Facts) {
 	g, exists := v.inv.GroupByID(n.Group)
-	if !exists || v.inv.Format() < inventory.FormatStaging {
+	if !exists {
 		return
 	}
 	if _, isPinned := inventory.PinOf(g, n); isPinned {

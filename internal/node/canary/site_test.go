@@ -125,7 +125,7 @@ func (s *site) load(name string) (version string) {
 	version = s.wanted(name)
 	s.report(name, inventory.Status{Stage: inventory.StageRequest, Time: s.now})
 	for _, part := range []string{inventory.SentScript, inventory.SentPlan} {
-		if s.format >= inventory.FormatSentSettings {
+		if s.format >= inventory.PreviousFormat {
 			s.do(inventory.RecordStatus{Sent: []inventory.SentRecord{nodeconfig.Record(s.machine.View(), s.node(name), part, s.now)}})
 		}
 	}

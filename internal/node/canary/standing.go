@@ -24,7 +24,7 @@ type Standing struct {
 	Health    nodestate.Health `json:"health" doc:"what the node needs to be healthy"`
 	Peers     []GroupPeer      `json:"peers,omitempty" doc:"some other running nodes of the group"`
 
-	Format   int    `json:"format,omitempty" doc:"format of the cluster; the following fields need format 10"`
+	Format   int    `json:"format,omitempty" doc:"format of the cluster"`
 	Settings string `json:"settings,omitempty" doc:"what brings the settings of the node up to date, as in the field settings of a node"`
 	Withheld string `json:"withheld,omitempty" doc:"newest version, if it has failed, so that a boot outside of a turn gets the last good version"`
 	Restored string `json:"restored,omitempty" doc:"version that the node ran at the time of a restored backup, until its next installation"`
@@ -33,7 +33,7 @@ type Standing struct {
 	Blocks   bool   `json:"blocks,omitempty" doc:"the target version counts as failed until this canary has restarted and is healthy"`
 	Others   int    `json:"others,omitempty" doc:"number of other nodes that have come up with the version of the failure"`
 
-	Group      string                `json:"group,omitempty" doc:"group of the node; this and the following fields need format 11, and are missing for a pinned node"`
+	Group      string                `json:"group,omitempty" doc:"group of the node; this and the following fields are missing for a pinned node"`
 	Staged     bool                  `json:"staged,omitempty" doc:"the osimage is staged"`
 	Kept       inventory.KeptVersion `json:"kept,omitzero" doc:"target version of the group, for the aim of further requests"`
 	Draft      bool                  `json:"draft,omitempty" doc:"the version for the turn needs a canary that promotes it for the group"`
@@ -41,7 +41,7 @@ type Standing struct {
 	Recalled   string                `json:"recalled,omitempty" doc:"why the rollout cannot continue with the version that it keeps"`
 	Newer      string                `json:"newer,omitempty" doc:"version of the node, if it has got a later build than the rollout keeps"`
 
-	Excused bool `json:"excused,omitempty" doc:"the failure concerns only the node, and holds no other node back; missing up to release 2.1.0"`
+	Excused bool `json:"excused,omitempty" doc:"the failure concerns only the node, and holds no other node back"`
 
 	Warnings []string `json:"warnings,omitempty" doc:"failed versions and settings that concern the node"`
 }

@@ -108,8 +108,6 @@ func (v *View) aimsAtDraft(n *inventory.Node) bool {
 // change returns Facts.Change.
 func (v *View) change(f Facts) string {
 	switch {
-	case v.inv.Format() < inventory.FormatSentSettings:
-		return ""
 	case f.Sent.At.IsZero():
 		return changesUnknown
 	case f.Sent.Own != f.Own && f.Sent.Shared == f.Wanted.Settings:

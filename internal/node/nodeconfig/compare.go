@@ -38,7 +38,7 @@ func (c *Comparison) Need(n *inventory.Node) Need {
 	status := nodestate.StatusOf(c.inv, n)
 	isLocal := c.inv.BootsLocally(n)
 	hasSystem := nodestate.HasSystem(n, status) && (isLocal || !status.Off)
-	if !hasSystem || c.inv.Format() < inventory.FormatSentSettings {
+	if !hasSystem {
 		return ""
 	}
 	sent, isKnown := nodestate.SentTo(n, status)

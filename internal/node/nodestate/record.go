@@ -77,11 +77,8 @@ func SwitchOff(n *inventory.Node, at time.Time) []inventory.NodeStatus {
 	return []inventory.NodeStatus{{Name: n.Name, Status: inventory.Status{Off: true, UpSince: at}}}
 }
 
-// Shutdown returns the records for a node whose system has the request to shut down, or nil.
-func Shutdown(inv *inventory.Inventory, n *inventory.Node, at time.Time) []inventory.NodeStatus {
-	if inv.Format() < inventory.FormatShutdowns {
-		return nil
-	}
+// Shutdown returns the records for a node whose system has the request to shut down.
+func Shutdown(n *inventory.Node, at time.Time) []inventory.NodeStatus {
 	return []inventory.NodeStatus{{Name: n.Name, Status: inventory.Status{Shutdown: at}}}
 }
 
@@ -98,13 +95,6 @@ type Restart struct {
 // also begin the boot.
 func (r Restart) Records(inv *inventory.Inventory, n *inventory.Node) []inventory.NodeStatus {
 	known := StatusOf(inv, n)
-	after := r.Reported
-	if after != nil && inv.Format() < inventory.FormatRestartsOverSSH {
-		if !known.Time.Equal(*after) {
-			return nil // the new boot has begun, and a late record would begin a further boot
-		}
-		after = nil
-	}
 	if len(known.Boots) == 0 && r.Reported == nil { // the node stays new
 		if known.Off {
 			return []inventory.NodeStatus{{Name: n.Name}}
@@ -112,10 +102,10 @@ func (r Restart) Records(inv *inventory.Inventory, n *inventory.Node) []inventor
 		return nil
 	}
 	start := inventory.Status{Up: known.Up, UpSince: known.UpSince, SwitchedOn: r.At}
-	records := []inventory.NodeStatus{{Name: n.Name, Status: start, After: after}}
+	records := []inventory.NodeStatus{{Name: n.Name, Status: start, After: r.Reported}}
 	if r.Kexec != "" {
 		boot := inventory.Status{Stage: inventory.StageRequest, Time: r.At, Head: r.Head, Version: r.Kexec, Message: MessageKexec}
-		records = append(records, inventory.NodeStatus{Name: n.Name, Status: boot, After: after})
+		records = append(records, inventory.NodeStatus{Name: n.Name, Status: boot, After: r.Reported})
 	}
 	return records
 }

@@ -45,7 +45,7 @@ func ProblemsOf(s Survey) (all []problem.Problem) {
 // interfacesOf returns NodeSetup.Interfaces.
 func interfacesOf(inv *inventory.Inventory, n *inventory.Node) *Interfaces {
 	g, ok := inv.GroupByID(n.Group)
-	if !ok || inv.Format() < inventory.FormatMissingCards {
+	if !ok {
 		return nil
 	}
 	var all Interfaces

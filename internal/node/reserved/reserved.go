@@ -34,7 +34,7 @@ func remedy(inv *inventory.Inventory, restarts erasure.Restarts, u *inventory.Us
 		return "set the new address in the BMC by hand, and run `lpower NAME status`"
 	case n.LocalBoot:
 		return withoutLocalBoot(restarts, *n)
-	case hasEntry && (u.Stored || u.IsBMC() || inv.Format() < inventory.FormatFirmwareLeases):
+	case hasEntry && (u.Stored || u.IsBMC()):
 		return "the node boots a netboot entry, which reports no addresses: when the machine has its new address, run `luna address release NAME`"
 	case hasEntry && !isEntangled(inv, n, u): // a redeployment skips the node
 		return erasure.After("restart the node, for example with `lpower NAME cycle`", restarts.Of(n))

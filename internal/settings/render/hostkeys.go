@@ -8,17 +8,11 @@ import (
 	"github.com/clustervision/luna/dns"
 )
 
-// formatKnownHosts is the first format whose heads all have the function knownhosts.
-const formatKnownHosts = 11
-
 // knownHosts returns the lines of a known_hosts file for nodes.
 func (s *site) knownHosts(list any) (string, error) {
 	nodes, isList := list.([]*Node)
-	switch {
-	case !isList:
+	if !isList {
 		return "", errors.New("the argument must be a list of nodes, such as .Nodes")
-	case s.inv.Format() < formatKnownHosts:
-		return "", errors.New("heads before Luna 2.2 lack this function: upgrade all heads first")
 	}
 	var text strings.Builder
 	for _, n := range nodes {
