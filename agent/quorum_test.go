@@ -8,7 +8,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -206,9 +205,7 @@ func ofFormat1(t *testing.T, backup []byte) []byte {
 	defer z.Close()
 	snapshot, err := io.ReadAll(z)
 	noError(t, err)
-	for _, it := range [][2]string{{`"v":%d,`, `"v":1,`}, {`"format":%d,`, `"format":1,`}} {
-		snapshot = bytes.Replace(snapshot, fmt.Appendf(nil, it[0], inventory.FormatVersion), []byte(it[1]), 1)
-	}
+	snapshot = inFormat(snapshot, 1)
 	inv, err := inventory.Read(bytes.NewReader(snapshot))
 	noError(t, err)
 	if inv.Format() != 1 {

@@ -236,7 +236,7 @@ func Withheld(inv *inventory.Inventory, n *inventory.Node, address netip.Addr) s
 	case had.Node == "" || !inv.Held():
 		return fmt.Sprintf("%s was the address of %s until lately: node '%s' gets it as soon as all heads know this", address, had.MAC, n.Name)
 	default:
-		return fmt.Sprintf("%s was the address of %s until lately, and a head that is away may still give it to that machine: %s", address, had.MAC, inv.RemedyForRetired(n.Name))
+		return fmt.Sprintf("%s was the address of %s until lately, and a head that is away may still give it to that machine: %s", address, had.MAC, inventory.RemedyForRetired(n.Name))
 	}
 }
 

@@ -76,14 +76,12 @@ func checkRetired(tx *inventory.Tx, n *inventory.Network, a netip.Addr) error {
 	switch {
 	case !isRetired:
 		return nil
-	case tx.Format() >= inventory.FormatUsedAddresses && r.Until.After(tx.Clock()):
+	case r.Until.After(tx.Clock()) && !predates(tx, formatUsedAddresses):
 		left := r.Until.Sub(tx.Clock()).Round(time.Second)
 		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s is leased to %s for up to %s more: wait, or choose another address", a, r.MAC, left)
-	case tx.Held() && tx.Format() >= inventory.FormatUnplugged:
+	case tx.Held():
 		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s was the address of %s until lately, and a head that is away may still give it to that machine: "+
 			"start that head, or unplug that machine and run `luna address release --unplugged %[1]s`", a, r.MAC)
-	case tx.Held():
-		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s was the address of %s until lately, and a head that is away may still give it to that machine: wait until the head is back, or remove it", a, r.MAC)
 	}
 	return nil
 }

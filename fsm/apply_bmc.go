@@ -24,7 +24,7 @@ func recordBMCs(tx *inventory.Tx, c inventory.RecordBMCs) error {
 		}
 		endDerivedPassword(tx, n, c.Logins[name])
 		tx.RecordLogin(n, c.Logins[name])
-		if !isFromHead || tx.Format() < inventory.FormatLateLogins { // a head has forgotten the refusals before its login already
+		if !isFromHead || predates(tx, formatLateLogins) { // a head has forgotten the refusals before its login already
 			forgetRefusals(tx, tx.BMCOwner(n))
 		}
 	}
@@ -35,7 +35,7 @@ func recordBMCs(tx *inventory.Tx, c inventory.RecordBMCs) error {
 // password would return when the bmcsetup loses the fixed password.
 func endDerivedPassword(tx *inventory.Tx, n *inventory.Node, login inventory.BMCLogin) {
 	b, hasSetup := tx.BMCSetupOf(n)
-	if !hasSetup || tx.Format() < inventory.FormatNewPasswords {
+	if !hasSetup || predates(tx, formatNewPasswords) {
 		return
 	}
 	recorded, _ := tx.RecordedLogin(n)

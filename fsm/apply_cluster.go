@@ -139,7 +139,7 @@ func rename(tx *inventory.Tx, c inventory.Rename) error {
 	}
 	tx.Put(inventory.Renamed(o, c.NewName))
 	renameFiles(tx, o, c.NewName)
-	if a, ok := o.(*inventory.Account); ok && tx.Format() >= inventory.FormatAccountRenames {
+	if a, ok := o.(*inventory.Account); ok && !predates(tx, formatAccountRenames) {
 		renameInAccounts(tx, a, c.NewName)
 		renameInOwners(tx, a, c.NewName)
 	}

@@ -24,7 +24,7 @@ func reinstallNodes(tx *inventory.Tx, c inventory.ReinstallNodes, at time.Time) 
 		n := *old
 		ended := tx.StoredStatus(n.ID).Disks.Order
 		number := max(n.Reinstall.Order, ended) + 1
-		if tx.Format() >= inventory.FormatFinalOrders { // the disks may know orders that a restored backup does not have
+		if !predates(tx, formatFinalOrders) { // the disks may know orders that a restored backup does not have
 			number = max(number, uint64(max(0, at.Unix())))
 		}
 		switch {
@@ -46,9 +46,6 @@ func reinstallNodes(tx *inventory.Tx, c inventory.ReinstallNodes, at time.Time) 
 // endOrders ends the orders and permissions whose conditions a command has changed. It reads the changes of the Tx, and so works
 // for every command.
 func endOrders(tx *inventory.Tx, e inventory.Envelope) {
-	if tx.Format() < inventory.FormatFinalOrders {
-		return
-	}
 	if _, ok := e.Command.(inventory.AdoptCluster); ok {
 		// The state may lack the newest changes. Disks may have the IDs of nodes that were added in those changes.
 		inventory.SkipIDs(tx, inventory.ID(max(0, e.At.UnixMilli())))
@@ -114,7 +111,7 @@ func sameLayout(tx *inventory.Tx, a, b *inventory.Group) bool {
 
 // sameRoot compares the field root, and the root that a partscript implies.
 func sameRoot(tx *inventory.Tx, a, b *inventory.Group) bool {
-	isImpliedSame := tx.Format() < inventory.FormatImpliedRoots || impliedRoot(a) == impliedRoot(b)
+	isImpliedSame := predates(tx, formatImpliedRoots) || impliedRoot(a) == impliedRoot(b)
 	return reflect.DeepEqual(a.Root, b.Root) && isImpliedSame
 }
 
@@ -124,7 +121,7 @@ func hasDiskRoot(g *inventory.Group) bool { return g.Root != nil && *g.Root == p
 // the loss of all declared disks.
 func changeLayout(tx *inventory.Tx, n *inventory.Node, from, to *inventory.Group) {
 	endPermissions(tx, n)
-	hasNoDisks := tx.Format() >= inventory.FormatImpliedRoots && to.Disks == nil && !hasDiskRoot(to)
+	hasNoDisks := !predates(tx, formatImpliedRoots) && to.Disks == nil && !hasDiskRoot(to)
 	if sameRoot(tx, from, to) && !hasNoDisks {
 		return
 	}

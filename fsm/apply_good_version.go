@@ -13,7 +13,7 @@ import (
 // noteVersionsThatRan sets HasRun for the versions that nodes run well. Answers to pings are weak evidence, so a version does not
 // count while more nodes have yet to leave an older one. The function reads all nodes.
 func noteVersionsThatRan(tx *inventory.Tx) {
-	if tx.Format() < inventory.FormatFailedVersions {
+	if predates(tx, formatFailedVersions) {
 		return
 	}
 	runners := map[string]int{}
@@ -44,34 +44,5 @@ func noteVersionsThatRan(tx *inventory.Tx) {
 
 func isLastGood(tx *inventory.Tx, v *inventory.ImageVersion) bool {
 	good, exists := tx.LastGoodVersion(v.Image)
-	return exists && good.ID == v.ID && tx.Format() >= inventory.FormatFailedVersions
-}
-
-// judgeEarlierFailures names the suspect of the failures from before FormatFailedVersions. Such a failure counts against its version
-// if no other node has run the version.
-func judgeEarlierFailures(tx *inventory.Tx) {
-	noteVersionsThatRan(tx)
-	for _, old := range slices.Collect(tx.Proofs()) {
-		v, exists := tx.Version(old.Version)
-		if (exists && v.HasRun) || hasReturned(*old) {
-			continue
-		}
-		p := *old
-		p.Revision++
-		p.Trials = slices.Clone(p.Trials)
-		for i := range p.Trials {
-			p.Trials[i].Canaries = blameVersion(p.Trials[i].Canaries)
-		}
-		tx.Put(&p)
-	}
-}
-
-func blameVersion(canaries []inventory.Canary) []inventory.Canary {
-	canaries = slices.Clone(canaries)
-	for i, c := range canaries {
-		if c.Failure.Reason != "" && !c.Failure.NoBoot {
-			canaries[i].Failure.Suspect = inventory.SuspectVersion
-		}
-	}
-	return canaries
+	return exists && good.ID == v.ID && !predates(tx, formatFailedVersions)
 }

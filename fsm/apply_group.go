@@ -106,10 +106,10 @@ func (d *document) setInterfaces(g *inventory.Group, specs map[string]*inventory
 	if err := g.CheckInterfaces(); err != nil {
 		return err
 	}
-	if bmc, _ := g.Interface(inventory.BMC); bmc.VLAN != 0 && d.tx.Format() < inventory.FormatBMCVLANs {
-		return inventory.Errorf(inventory.KindInvalid, "group", g.Name, "a VLAN for the BMCs of group '%s' needs release 2.1.0 on all heads: finish the upgrade", g.Name)
+	if err := refuseEarlyBMCVLAN(d.tx, g); err != nil {
+		return err
 	}
-	if d.tx.Format() < inventory.FormatLargeClusters || !sameNetworks(had, g.Interfaces) {
+	if !sameNetworks(had, g.Interfaces) || isFormat1(d.tx) {
 		d.groups[g.ID] = true
 	}
 	for _, was := range had {

@@ -198,7 +198,9 @@ func adoptCluster(tx *inventory.Tx, c inventory.AdoptCluster, at time.Time) (any
 	next := *cluster
 	next.Generation++
 	tx.Put(&next)
-	tx.SkipPasswordNumbers(at)
+	if !predates(tx, formatNewPasswords) {
+		tx.SkipPasswordNumbers(at)
+	}
 	updateNameServers(tx)
 	return h, nil
 }

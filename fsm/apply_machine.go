@@ -12,9 +12,6 @@ import (
 
 // followMachines finds the nodes that have got another machine. It reads the changes of the Tx, and so works for every command.
 func followMachines(tx *inventory.Tx, at time.Time) {
-	if tx.Format() < inventory.FormatMachines {
-		return
-	}
 	for was, is := range inventory.Changed[inventory.Node](tx) {
 		if was != nil && is != nil && was.MAC != is.MAC {
 			replaceMachine(tx, was, at)

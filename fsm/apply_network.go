@@ -162,26 +162,13 @@ func checkRange(tx *inventory.Tx, n *inventory.Network) error {
 
 // checkDHCP returns an error if no head could answer DHCP requests from the network.
 func checkDHCP(tx *inventory.Tx, n *inventory.Network) error {
-	if n.Prefix.Addr().Is6() && tx.Format() < inventory.FormatDHCPv6 {
-		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "network '%s' is IPv6: DHCP is served on IPv4 networks only", n.Name)
+	if err := refuseEarlyDHCPv6(tx, n); err != nil {
+		return err
 	}
 	if c, _ := tx.Cluster(); !tx.HasHead(n) && !n.Prefix.Contains(c.FrontendAddress) && n.Gateway == nil {
 		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "neither a head nor the frontend has an address in network '%s' (%s), so none could answer DHCP there. If a router with a DHCP relay connects the network, add gateway=ADDRESS to the command", n.Name, n.Prefix)
 	}
 	return nil
-}
-
-// keepDHCPv6Off keeps an upgrade from starting DHCPv6. In earlier formats, a network with DHCP could change to an IPv6 prefix, where the
-// setting had no effect.
-func keepDHCPv6Off(tx *inventory.Tx) {
-	for _, old := range slices.Collect(tx.Networks()) {
-		if old.Prefix.Addr().Is6() && old.ServesDHCP() {
-			n := *old
-			n.DHCP = new(false)
-			setHolder(tx, &n.Duty, "")
-			tx.Put(&n)
-		}
-	}
 }
 
 // checkRangeFree returns an error if an address in the DHCP range is in use.

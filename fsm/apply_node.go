@@ -224,7 +224,7 @@ func changeNodeGroup(tx *inventory.Tx, n *inventory.Node, group string) error {
 func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 	for _, s := range c.Statuses {
 		n, ok := tx.Node(s.Name)
-		if s.Node != 0 && tx.Format() >= inventory.FormatFinalOrders { // the name may belong to another node by now
+		if s.Node != 0 && !predates(tx, formatFinalOrders) { // the name may belong to another node by now
 			n, ok = tx.NodeByID(s.Node)
 		}
 		if !ok {
@@ -242,16 +242,7 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 		} else if status.Before(*known) || isLateStart(&status, known) {
 			continue // a late report: the head was suspended or had no leader
 		}
-		if marked, isLate := boothistory.RecordLate(earlier, s); isLate && tx.Format() >= inventory.FormatLateRestarts {
-			status = marked
-		} else if tx.Format() >= inventory.FormatRestartsOverSSH {
-			status = boothistory.RecordInAnyOrder(n, earlier, status)
-		} else if tx.Format() >= inventory.FormatLocalBoots {
-			status = boothistory.Record(n, earlier, status)
-		} else {
-			status = status.Replacing(earlier)
-			status.Boots = status.AddBoot(earlier)
-		}
+		status = statusAfter(tx, n, earlier, s)
 		status.Disks = disksAfter(tx, n, earlier, s.Status)
 		copyFields(&status, stored, newReport)
 		status.Restored = status.Restored && s.Version == "" // only a boot reports a version
@@ -278,4 +269,15 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 		}
 	}
 	return nil
+}
+
+// statusAfter returns the status of a node after a report, with the history of its boots.
+func statusAfter(tx *inventory.Tx, n *inventory.Node, earlier inventory.Status, report inventory.NodeStatus) inventory.Status {
+	if predates(tx, formatRestartsOverSSH) {
+		return statusBefore9(tx, n, earlier, report)
+	}
+	if marked, isLate := boothistory.RecordLate(earlier, report); isLate {
+		return marked
+	}
+	return boothistory.RecordInAnyOrder(n, earlier, report.Status)
 }

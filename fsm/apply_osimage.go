@@ -71,7 +71,7 @@ func publishVersion(tx *inventory.Tx, c inventory.PublishVersion) error {
 		v.Comment = cmp.Or(v.Comment, old.Comment)
 		v.PackageList = cmp.Or(v.PackageList, old.PackageList)
 	}
-	if tx.Format() >= inventory.FormatVersionSerials {
+	if !predates(tx, formatVersionSerials) {
 		if err := c.CheckFollows(&tx.Inventory); err != nil {
 			return err
 		}

@@ -39,7 +39,7 @@ func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
 	kept := 0
 	for _, v := range older {
 		if kept < versionsKept && !o.IsWithdrawn(v.ID) {
-			if v.Ready || tx.Format() < inventory.FormatPins {
+			if v.Ready || isFormat1(tx) {
 				kept++
 			}
 		} else if !slices.Contains(waysBack, v) && !isLastGood(tx, v) && !uses()[v.ID].IsUsed() {
@@ -51,7 +51,7 @@ func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
 // waysBackOf returns the last versions that were proven or promoted, or else that have run. Groups advance at different times, so each
 // group of a staged osimage adds its own.
 func waysBackOf(tx *inventory.Tx, image inventory.ID) (all []*inventory.ImageVersion) {
-	if tx.Format() < inventory.FormatStaging {
+	if predates(tx, formatStaging) {
 		return nil
 	}
 	o, _ := tx.OSImageByID(image)
@@ -93,7 +93,7 @@ func hasReturned(p inventory.Proof) bool {
 
 // usesOf returns the uses that protect versions. The function reads all nodes.
 func usesOf(tx *inventory.Tx) map[string]boothistory.Use {
-	if tx.Format() < inventory.FormatPins {
+	if isFormat1(tx) {
 		return nil
 	}
 	return boothistory.Uses(&tx.Inventory, tx.Nodes())

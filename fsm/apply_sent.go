@@ -67,7 +67,7 @@ func firstSent(earlier []inventory.Sent, next inventory.Sent) time.Time {
 
 // markRestored notes that the nodes may have booted since the backup was made.
 func markRestored(tx *inventory.Tx) {
-	if tx.Format() < inventory.FormatSentSettings {
+	if predates(tx, formatSentSettings) {
 		return
 	}
 	for _, n := range slices.Collect(tx.Nodes()) {

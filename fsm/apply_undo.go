@@ -105,7 +105,7 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 		s.FinishedBoots = e.ID << 32
 		tx.Put(&s)
 	}
-	if tx.Format() >= inventory.FormatLargeClusters && validAfterUndo(&tx.Inventory, restored, current) {
+	if !isFormat1(tx) && validAfterUndo(&tx.Inventory, restored, current) {
 		return nil
 	}
 	if err := Check(&tx.Inventory); err != nil {
@@ -117,7 +117,7 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 // insteadOfUndo returns the end of a message with the command that reverts a pack, or "" for a different entry.
 func insteadOfUndo(tx *inventory.Tx, e *inventory.Entry) string {
 	for _, change := range e.Changes {
-		if o, ok := tx.OSImageByID(boothistory.PackedImage(change)); ok && tx.Format() >= inventory.FormatPins {
+		if o, ok := tx.OSImageByID(boothistory.PackedImage(change)); ok {
 			return ". To boot the previous version: luna osimage rollback " + o.Name
 		}
 	}

@@ -15,7 +15,7 @@ import (
 func TestDHCPv6NeedsARequest(t *testing.T) {
 	s := &site{Machine: fsm.New()}
 	inEarlierFormat := func(c inventory.Command) *inventory.Error {
-		b, err := inventory.Envelope{Version: inventory.FormatDHCPv6 - 1, At: s.clock(), Command: c}.Encode()
+		b, err := inventory.Envelope{Version: 9, At: s.clock(), Command: c}.Encode()
 		if err != nil {
 			t.Fatal(err)
 		}

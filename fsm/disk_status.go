@@ -19,7 +19,7 @@ var (
 
 // withoutIdleDisks returns the remains of a status without the facts about disks, unless the node has used declared disks.
 func withoutIdleDisks(tx *inventory.Tx, s inventory.Status) inventory.Status {
-	if tx.Format() < inventory.FormatFinalOrders || s.Disks == (inventory.DiskStatus{}) {
+	if predates(tx, formatFinalOrders) || s.Disks == (inventory.DiskStatus{}) {
 		s.Disks = inventory.DiskStatus{}
 		s.Installed = ""
 	}
@@ -37,8 +37,8 @@ func forgetNode(tx *inventory.Tx, n *inventory.Node) {
 
 // disksAfter returns the state of the disks of a node after a report.
 func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.Status) inventory.DiskStatus {
-	if tx.Format() < inventory.FormatFinalOrders {
-		return disksInFormat8(earlier, report)
+	if predates(tx, formatFinalOrders) {
+		return disksBefore9(earlier, report)
 	}
 	d := earlier.Disks
 	hasResult := report.Stage == plan.StageSuccess || report.Stage == plan.StageFound
@@ -76,7 +76,7 @@ func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.S
 func hasRunPartscript(tx *inventory.Tx, n *inventory.Node, report inventory.Status) bool {
 	g, _ := tx.GroupByID(n.Group)
 	hasFinished := report.Stage == plan.StageSuccess && !report.Failed
-	return tx.Format() >= inventory.FormatImpliedRoots && hasFinished && impliedRoot(g) == plan.RootScript
+	return !predates(tx, formatImpliedRoots) && hasFinished && impliedRoot(g) == plan.RootScript
 }
 
 // afterResult returns the state after an installer has finished with declared disks. Each result ends its order. Only the result of
@@ -100,21 +100,5 @@ func afterResult(n *inventory.Node, earlier, report inventory.Status) inventory.
 		d.Unsure = !d.Bootable
 	}
 	d.Order = max(d.Order, result.Order)
-	return d
-}
-
-// disksInFormat8 is disksAfter for the formats before inventory.FormatFinalOrders.
-func disksInFormat8(earlier, report inventory.Status) inventory.DiskStatus {
-	d := earlier.Disks
-	switch {
-	case report.Stage == plan.StageSuccess && !report.Failed && (earlier.Run == "" || earlier.Run == report.Run):
-		d.Bootable = false
-		if report.Disks.MAC != "" {
-			d = report.Disks
-			d.Order = max(d.Order, earlier.Disks.Order)
-		}
-	case report.Stage == plan.StagePartScript && earlier.Run == report.Run:
-		d.Bootable = false
-	}
 	return d
 }

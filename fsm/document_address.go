@@ -44,7 +44,7 @@ func (d *documentAddresses) freeNetworks() {
 		}
 		n, p := *old, d.doc.Networks[name]
 		// A new prefix must not move a stated value, even if the value is the old one.
-		moves := d.tx.Format() >= inventory.FormatMinimalMoves && p.Has("network") && p.Value.Prefix.Masked() != n.Prefix
+		moves := !predates(d.tx, formatMinimalMoves) && p.Has("network") && p.Value.Prefix.Masked() != n.Prefix
 		wouldMove := func(a netip.Addr) bool { return moves && !isHostAddress(p.Value.Prefix.Masked(), a) }
 		if p.Has("dhcp_range") && (moves || !slices.Equal(p.Value.Range, n.Range)) {
 			n.Range = nil
@@ -368,7 +368,7 @@ func (d *documentAddresses) checkGateway(n *inventory.Network) error {
 		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "the gateway cannot be "+format, args...)
 	}
 	a := *n.Gateway
-	if d.tx.Format() >= inventory.FormatLinkLocalGateway && !n.Prefix.Contains(a) && inventory.OnLink(n.Prefix, a) {
+	if !n.Prefix.Contains(a) && inventory.OnLink(n.Prefix, a) && !isFormat1(d.tx) {
 		return nil // a link-local address of IPv6
 	}
 	if err := checkHostAddress(n, a); err != nil {

@@ -50,14 +50,14 @@ func (m *Machine) Changed() <-chan struct{} {
 	return m.changed
 }
 
-// Apply applies a committed entry of the Raft log and returns an inventory.Result. Apply panics if the agent cannot
-// decode the entry: a head that skips an entry would have a different state without an error message.
+// Apply applies a committed entry of the Raft log and returns an inventory.Result. If the agent cannot decode the entry,
+// Apply returns an error, and the head must stop: a head that skips an entry would have a different state.
 //
 // The command must have passed [inventory.Inventory.CheckRequest] of this release or of an earlier release.
 func (m *Machine) Apply(entry *raft.Log) any {
 	e, err := inventory.Decode(entry.Data)
 	if err != nil {
-		panic(fmt.Sprintf("fsm: entry %d: %v", entry.Index, err))
+		return err
 	}
 	inv, sum := m.Checksum()
 	// A head can send an old version shortly after the mesh has changed to a new format. The new rules apply, because
@@ -92,26 +92,28 @@ func (m *Machine) Apply(entry *raft.Log) any {
 
 // execute applies a command to an open Tx, by the rules of the version in the envelope.
 func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Result {
-	before := tx.Format()
-	tx.Enter(e.Version, e.At)
-	if before < inventory.FormatFailedVersions && tx.Format() >= inventory.FormatFailedVersions {
-		judgeEarlierFailures(tx)
-	}
-	if before < inventory.FormatDHCPv6 && tx.Format() >= inventory.FormatDHCPv6 {
-		keepDHCPv6Off(tx)
-	}
-	if before < inventory.FormatUsedAddresses && tx.Format() >= inventory.FormatUsedAddresses {
-		useKnownAddresses(tx)
-	}
-	if before < inventory.FormatNewPasswords && wasRestored(tx) { // a backup of an earlier format is restored in that format
-		tx.SkipPasswordNumbers(e.At)
-	}
+	enterFormat(tx, e)
 	value, err := dispatch(tx, e)
 	if err == nil {
-		err = followAddresses(tx)
+		err = follow(tx, e, index)
 	}
 	if err != nil {
 		return inventory.Result{Error: inventory.AsError(err)}
+	}
+	var result inventory.Result
+	if value != nil {
+		result.Value = tx.Marshal(value)
+	}
+	return result
+}
+
+// follow draws the conclusions from the changes of any command.
+func follow(tx *inventory.Tx, e inventory.Envelope, index uint64) error {
+	if predates(tx, formatUnplugged) {
+		return followBefore11(tx, e, index)
+	}
+	if err := followAddresses(tx); err != nil {
+		return err
 	}
 	endOrders(tx, e)
 	unbooted := unbootedMachines(tx)
@@ -121,11 +123,7 @@ func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Res
 	tx.FollowImages()
 	followStaging(tx, e.Command)
 	followUploads(tx)
-	var result inventory.Result
-	if value != nil {
-		result.Value = tx.Marshal(value)
-	}
-	return result
+	return nil
 }
 
 // Preview checks a new command and applies the command to a copy of the state. Preview returns the result, the changes

@@ -320,7 +320,7 @@ func (a *storyActor) installerReport(word string) inventory.Status {
 		s.Stage = plan.StagePartScript
 		s.Run = "old"
 	case "success":
-		if a.format >= inventory.FormatSentSettings {
+		if a.format >= 10 {
 			s.FinishedBoots = a.site.View().FinishedBoots(n.ID) + 1
 			s.Problems, s.Topics = problem.Split([]problem.Problem{problem.New(problem.File, "/etc/motd", "cannot write /etc/motd")})
 		}

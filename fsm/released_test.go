@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -99,6 +100,7 @@ type logTree struct {
 // add adds the logs of a file. To save time, only every nth state and the last state of each log are compared.
 func (root *logTree) add(t *testing.T, file string, n int) {
 	entries := readLogs(t, file)
+	entries = slices.DeleteFunc(entries, inUnreleasedLog(t))
 	step, first := root, 0
 	for i, e := range entries {
 		if e.Index == 1 {
@@ -109,6 +111,19 @@ func (root *logTree) add(t *testing.T, file string, n int) {
 		if isLast || i%n == 0 {
 			step.compared = true
 		}
+	}
+}
+
+// inUnreleasedLog returns a function that gets the entries of a file in order, and selects the logs that begin in the formats 3 to 7.
+func inUnreleasedLog(t *testing.T) func(recordedEntry) bool {
+	var first struct{ V int }
+	return func(e recordedEntry) bool {
+		if e.Index == 1 {
+			if err := json.Unmarshal(e.Data, &first); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return first.V >= 3 && first.V <= 7
 	}
 }
 

@@ -50,7 +50,7 @@ func (m renumbering) moveAddresses(tx *inventory.Tx, from netip.Prefix, taken []
 	if err := checkOverlap(&tx.Inventory, n); err != nil {
 		return err
 	}
-	p := placer{network: n, from: from, isMinimal: tx.Format() >= inventory.FormatMinimalMoves, origins: map[netip.Addr]origin{}}
+	p := placer{network: n, from: from, isMinimal: !predates(tx, formatMinimalMoves), origins: map[netip.Addr]origin{}}
 	n.Range = slices.Clone(n.Range)
 	for i, r := range n.Range {
 		n.Range[i] = p.placeRange(r)
@@ -116,7 +116,7 @@ func (m renumbering) placeServers(p *placer, field string, servers []netip.Addr)
 type placer struct {
 	network   *inventory.Network
 	from      netip.Prefix
-	isMinimal bool                  // false: all addresses keep their offset, as before inventory.FormatMinimalMoves
+	isMinimal bool                  // false only in a replay: all addresses keep their offset
 	origins   map[netip.Addr]origin // the old address for each new one
 	err       error                 // the first refusal
 }

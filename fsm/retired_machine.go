@@ -12,7 +12,7 @@ import (
 // unbootedMachines returns the machines that a command has replaced before their first boot. It needs the status of these machines,
 // so it runs before followMachines. After a restore or a recovery, the heads may have lost the records of a boot.
 func unbootedMachines(tx *inventory.Tx) map[inventory.MAC]bool {
-	if tx.Format() < inventory.FormatUnplugged || wasRestored(tx) {
+	if wasRestored(tx) {
 		return nil
 	}
 	unbooted := map[inventory.MAC]bool{}

@@ -9,7 +9,7 @@ import (
 )
 
 // This file has the defaults and the limits of the state machine. A head replays old commands with these values, so a
-// value can change only under a condition on the format, such as inventory.FormatPins. The defaults and the checks of
+// value can change only under a condition on the format: see replay.go. The defaults and the checks of
 // package inventory describe the present release, and the state machine does not use them.
 
 func defaultNode() inventory.NodeSettings { return inventory.NodeSettings{SetupBMC: true} }

@@ -108,7 +108,7 @@ func setBMCOwner(tx *inventory.Tx, old *inventory.Node, owner inventory.ID) {
 
 // adviseSharing adds the remedy to the error about a used address, if two nodes want the address for their BMCs.
 func (d *document) adviseSharing(err error, iface string, a netip.Addr) error {
-	if iface != inventory.BMC || d.tx.Format() < inventory.FormatSharedBMCs || d.bmcAt(a) == 0 {
+	if iface != inventory.BMC || d.bmcAt(a) == 0 {
 		return err
 	}
 	e := inventory.AsError(err)

@@ -15,9 +15,6 @@ const maxFormer = 16
 // followAddresses compares the used addresses with the result of a command, and returns an error if the command gives a used address
 // to another machine. It reads the changes of the Tx, and so works for every command.
 func followAddresses(tx *inventory.Tx) error {
-	if tx.Format() < inventory.FormatUsedAddresses {
-		return nil
-	}
 	for was, is := range inventory.Changed[inventory.Head](tx) {
 		followHead(tx, was, is)
 	}

@@ -13,25 +13,9 @@ import (
 // This file learns from reports which addresses machines have. Reports can be lost or late. So any sign of life adds addresses, and
 // only a proof removes one.
 
-// useKnownAddresses records the addresses of the machines that have booted before the heads had these records.
-func useKnownAddresses(tx *inventory.Tx) {
-	for _, n := range slices.Collect(tx.Nodes()) {
-		s := tx.StoredStatus(n.ID)
-		if s.Stage != "" || s.Up || s.Disks.Bootable {
-			useAll(tx, n, s.FinishedBoots > 0 || s.Up)
-		}
-		if _, hasAnswered := tx.RecordedLogin(n); hasAnswered {
-			useBMC(tx, n, true)
-		}
-		if s.Off {
-			loseMemory(tx, n)
-		}
-	}
-}
-
 // learnFromStatus follows a report that has changed the status of a node.
 func learnFromStatus(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.Status) {
-	if tx.Format() < inventory.FormatUsedAddresses {
+	if predates(tx, formatUsedAddresses) {
 		return
 	}
 	now := tx.StoredStatus(n.ID)

@@ -15,7 +15,7 @@ type PasswordNumbers struct {
 // SkipPasswordNumbers ends all numbers that BMCs may have got without a record.
 func (tx *Tx) SkipPasswordNumbers(at time.Time) {
 	c, ok := tx.Cluster()
-	if !ok || tx.Format() < FormatNewPasswords {
+	if !ok {
 		return
 	}
 	next := *c

@@ -90,7 +90,7 @@ func (inv *Inventory) refusalsKey(n *Node) string {
 // keepRefusals stores the refused logins of a deleted node, because its BMC still counts the failures.
 func (tx *Tx) keepRefusals(n *Node) {
 	state := tx.Redfish(n.ID)
-	if tx.Format() >= FormatBMCSetup && state.Certificate != "" && n.BMCOf == 0 {
+	if state.Certificate != "" && n.BMCOf == 0 && !tx.predates(formatKeptRefusals) {
 		r := BMCRecord{Of: tx.refusalsKey(n)}
 		if len(state.Refused) > 0 {
 			r.Refused = &state.Refused

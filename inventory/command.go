@@ -18,20 +18,10 @@ type Command interface {
 // since maps the names of commands to the format version that added the command. Commands of version 1 are not
 // listed.
 var since = map[string]int{
-	"record-redfish": FormatRedfish, "accept-bmc-certs": FormatRedfish, "reinstall-nodes": FormatDisks, "record-rollout": FormatRollouts,
-	"record-tests": FormatImageTests, "record-bmc-setup": FormatBMCSetup, "release-addresses": FormatUsedAddresses,
-	"select-netboot": FormatNetboots, "start-netboot": FormatNetboots, "record-upload": FormatNetboots,
-	"promote-version": FormatStaging,
-}
-
-// Since returns the first format version that supports the command and the values of its fields.
-func Since(c Command) int {
-	for format := 1; format < FormatVersion; format++ {
-		if _, err := encodeCommand(c, format); err == nil {
-			return format
-		}
-	}
-	return FormatVersion
+	"record-redfish": 8, "accept-bmc-certs": 8, "reinstall-nodes": 8,
+	"record-rollout": 9, "record-tests": 9, "record-bmc-setup": 9,
+	"release-addresses": 10, "select-netboot": 10, "start-netboot": 10, "record-upload": 10,
+	"promote-version": 11,
 }
 
 // CheckRequest returns an error if the rules of this release refuse a new command. A head calls CheckRequest before the
@@ -157,7 +147,7 @@ func (e Envelope) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.Automatic = e.Automatic && e.Version >= FormatAutomatic
+	e.Automatic = e.Automatic && hasAutomatic(e.Version)
 	w := wireEnvelope{Envelope: e, Type: verb, Body: body}
 	if err := w.pack(); err != nil {
 		return nil, fmt.Errorf("encode command %s: %w", verb, err)

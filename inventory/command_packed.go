@@ -11,9 +11,9 @@ import (
 // copies of an entry in memory, and the log store writes the entry again with each of the next entries.
 const packAbove = 1 << 20
 
-// pack compresses a large command, if the format allows compression.
+// pack compresses a large command.
 func (w *wireEnvelope) pack() error {
-	if w.Version < FormatLargeClusters || len(w.Body) <= packAbove {
+	if len(w.Body) <= packAbove {
 		return nil
 	}
 	var packed bytes.Buffer

@@ -37,7 +37,7 @@ func (o Objects[T]) check(object string, inv *Inventory) error {
 	switch {
 	case object == tNetwork || object == tOSImage:
 		most = MaxCompared
-	case inv != nil && inv.Format() >= FormatLargeClusters: // heads of format 1 refuse more objects
+	case inv != nil:
 		most = len(o) // a cluster can be larger than a hostlist, and must accept its export
 	}
 	if err := checkCount("document", "", plurals[object], len(o), most); err != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -17,13 +18,8 @@ import (
 //
 //	1: release 033978d
 //	2: release e94f7f4, which is older than format 1. Its backups are converted to format 1
-//	3: ImageVersion.Features; documents with more than MaxHostlist objects; an undo and a change of interfaces read
-//	   only the affected nodes; the search for free addresses keeps no cache between commands; large commands are compressed
-//	4: GroupSettings.Root, ImageVersion.NoShell
-//	5: the fields with the tag since:"5"
-//	6: files and accounts; the fields with the tag since:"6"
-//	7: root=compressed, ImageVersion.CompressedRoot
-//	8: release 0b8a2b7; the fields with the tag since:"8"; root=disk
+//	3 to 7: no release has stored these formats
+//	8: release 0b8a2b7; the fields with the tags since:"3" to since:"8"; files and accounts; large commands are compressed
 //	9: release 2.0.0; the fields with the tag since:"9"; ssh_keys+ and ssh_keys-; the records of rollouts and of image tests
 //	10: release 2.1.0; the fields with the tag since:"10"; the settings that nodes have booted with; failed and good image versions
 //	11: release 2.2.0; the fields with the tag since:"11"; staged images; the heads keep the versions that were proven last
@@ -35,65 +31,32 @@ const FormatVersion = 12
 // PreviousFormat is the format of the previous release. Heads of that release are upgraded one at a time.
 const PreviousFormat = 11
 
-// The first format of each rule that depends on the format of the cluster. Fields have the tag since instead.
+// The first format of each rule that code outside the state machine still depends on.
 const (
-	FormatLargeClusters    = 3 // the rules for large documents and commands: see FormatVersion
-	FormatLocalBoots       = 5 // the attempts of a local boot are one boot, and a boot is marked as ordered
-	FormatLinkLocalGateway = 5 // the gateway of an IPv6 network can be a link-local address
-	FormatPins             = 6 // pins and rollbacks of image versions
-	FormatDisks            = 8 // orders for declared disks
-	FormatLateRestarts     = 8 // the record of a restart can arrive after the first stage of its boot
-	FormatRedfish          = 8 // the heads store the states of Redfish services
-	FormatSignedBoot       = 8 // an image version has its signed boot loaders
-	FormatFinalOrders      = 9 // an ended order for disks cannot return
-	FormatRepeatedProbes   = 9 // all heads repeat the DHCP request of luna doctor
-	FormatRestartsOverSSH  = 9 // reports and answers to pings can arrive before or after the record of a restart
-	FormatAccountDates     = 9 // a sync writes the expiry of accounts
-	FormatSSHConsoles      = 9 // the heads store the SSH host keys of BMCs
-	FormatSharedBMCs       = 9 // nodes can share a BMC
-	FormatBMCSetup         = 9 // the heads change the accounts of BMCs
-	FormatShutdowns        = 9 // the status of a node has the time of a requested shutdown
-	FormatRollouts         = 9 // the heads store the results of canaries
-	FormatImageTests       = 9 // the heads store the results of luna osimage test
-	FormatMicrocode        = 9 // the hardware of a node has its MAC address and the CPUs for the microcode
-	FormatUEFICAs          = 9 // the hardware of a node has the settings of Secure Boot
-	FormatVersionSerials   = 9 // the state machine numbers the versions of an osimage
-	FormatOrderedKernopts  = 9 // kernopts+ and kernopts- keep repeated and quoted options
-	FormatRetiredLeases    = 9 // an address can be retired for a node and for a lease of the same machine
-	FormatAccountRenames   = 9 // members, primary groups and the owners of files follow the rename of an account
-
-	FormatSentSettings   = 10 // the status of a node has the settings of its boot, and a restore marks the status
-	FormatFailedVersions = 10 // the heads record which versions have failed and which have run, and keep the last good version
-	FormatNetboots       = 10 // nodes can boot netboot entries
-	FormatProblemTopics  = 10 // the problems of a boot have a kind and a subject
-	FormatLateLogins     = 10 // the record of a login by a head keeps the refusals of the BMC
-	FormatMachines       = 10 // a new MAC address ends the tokens and the results of the earlier machine
-	FormatImpliedRoots   = 10 // an order ends with the root that a partscript implies, and the heads record the run of a partscript
-	FormatUsedAddresses  = 10 // the heads record the addresses that machines have, and reserve the old ones
-	FormatNewPasswords   = 10 // a restore and a fixed password end the numbers of the derived passwords of BMCs
-	FormatDHCPv6         = 10 // an IPv6 network can have DHCP and relays, and IPv6 addresses are retired
-	FormatBMCVLANs       = 10 // the interface BMC can have a VLAN ID
-	FormatMinimalMoves   = 10 // addresses inside the new prefix of a network stay
-
-	FormatStaging         = 11 // staged osimages; a turn holds its version; the heads keep the versions that were proven last
-	FormatAutomatic       = 11 // the log marks the changes that no person has caused
-	FormatVersionContents = 11 // an image version has a comment and a list of its packages
-	FormatMaintenance     = 11 // a node can be in maintenance
-	FormatUnplugged       = 11 // the address of an unbooted or unplugged machine waits for no head
-	FormatMissingCards    = 11 // the heads record the interfaces that a running node lacks, and those that it had before a turn
-	FormatFirmwareLeases  = 11 // the old addresses of a machine that starts a netboot entry end with its DHCP request
+	FormatSignedBoot      = 8
+	FormatAccountDates    = 9
+	FormatRollouts        = 9
+	FormatSentSettings    = 10
+	FormatFailedVersions  = 10
+	FormatMachines        = 10
+	FormatStaging         = 11
+	FormatVersionContents = 11
+	FormatMaintenance     = 11
 )
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
 const ObsoleteFormat = 2
 
+// ErrFormat is the error for data of a format that this release does not have. The text of the error has the remedy.
+var ErrFormat = errors.New("this release cannot read the data")
+
 // checkFormat returns an error if this release cannot read data of the format.
 func checkFormat(format int) error {
 	switch {
 	case format == ObsoleteFormat:
-		return fmt.Errorf("format %d belongs to release e94f7f4: make a backup with that release, and restore the backup with this release", format)
+		return fmt.Errorf("%w: format %d belongs to release e94f7f4: make a backup with that release, and restore the backup with this release", ErrFormat, format)
 	case format > FormatVersion:
-		return fmt.Errorf("format %d is newer than this agent's %d: upgrade luna on this head", format, FormatVersion)
+		return fmt.Errorf("%w: format %d is newer than this agent's %d: upgrade luna on this head", ErrFormat, format, FormatVersion)
 	}
 	return nil
 }

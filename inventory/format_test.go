@@ -19,7 +19,7 @@ func TestLaterChoice(t *testing.T) {
 		if err := json.Unmarshal([]byte(`{"luna": 1, "groups": {"g": {"root": "`+root+`"}}}`), &c.Document); err != nil {
 			t.Fatal(err)
 		}
-		if got := Since(c); got != want {
+		if got := firstFormat(c); got != want {
 			t.Errorf("root=%s needs format %d, want %d", root, got, want)
 		}
 	}
@@ -83,16 +83,24 @@ func TestObsoleteFormat(t *testing.T) {
 	}
 }
 
-// TestLargeCommand verifies that a large command is compressed only for heads that can read the compressed form.
+// firstFormat returns the first format version that supports the command and the values of its fields.
+func firstFormat(c Command) int {
+	for format := 1; format < FormatVersion; format++ {
+		if _, err := encodeCommand(c, format); err == nil {
+			return format
+		}
+	}
+	return FormatVersion
+}
+
+// TestLargeCommand verifies that a large command is compressed.
 func TestLargeCommand(t *testing.T) {
 	c := Rename{Name: strings.Repeat("x", 2*packAbove)}
-	for format, packed := range map[int]bool{1: false, 3: true} {
-		b, err := Envelope{Version: format, Command: c}.Encode()
-		if err != nil || (len(b) < packAbove) != packed {
-			t.Errorf("format %d: %d bytes, %v", format, len(b), err)
-		}
-		if e, err := Decode(b); err != nil || e.Command != c {
-			t.Errorf("format %d: the decoded command differs (%v)", format, err)
-		}
+	b, err := Envelope{Command: c}.Encode()
+	if err != nil || len(b) >= packAbove {
+		t.Errorf("%d bytes, %v", len(b), err)
+	}
+	if e, err := Decode(b); err != nil || e.Command != c {
+		t.Errorf("the decoded command differs (%v)", err)
 	}
 }

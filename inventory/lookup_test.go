@@ -71,6 +71,7 @@ func TestTakenCache(t *testing.T) {
 		"the cluster":         {func(tx *Tx) { tx.Put(&Cluster{}) }, netip.Addr{}},
 	} {
 		tx := Empty().Begin()
+		tx.Put(&Sequence{Format: 1}) // later formats keep no cache between commands
 		for _, a := range []string{"10.0.0.3", "10.0.0.4", "10.0.0.12"} {
 			tx.Put(owner(a))
 		}

@@ -191,7 +191,7 @@ type ImageVersion struct {
 	HasRun bool `json:"has_run,omitempty" since:"10"`
 }
 
-// ImageLineage relates a version to the other versions of its osimage. It is empty for versions from before FormatVersionSerials.
+// ImageLineage relates a version to the other versions of its osimage. It is empty for versions from before format 9.
 type ImageLineage struct {
 	// Serial is the place in the order of packs. The state machine sets Serial and PackedBy.
 	Serial uint64 `json:"serial,omitempty" since:"9"`

@@ -12,8 +12,8 @@ func TestKeyChangesNeedFormat9(t *testing.T) {
 		if err := json.Unmarshal([]byte(`{"root":{`+fields+`}}`), &c.Document.Accounts); err != nil {
 			t.Fatal(err)
 		}
-		if Since(c) != want {
-			t.Errorf("%s needs format %d, want %d", fields, Since(c), want)
+		if firstFormat(c) != want {
+			t.Errorf("%s needs format %d, want %d", fields, firstFormat(c), want)
 		}
 	}
 }

@@ -119,10 +119,9 @@ func (p Patch[T]) Check(name string) error { return p.check(objectOf(reflect.Typ
 
 // Into copies the given fields to the fields with the same name in dst. dst points to a struct. Fields that are
 // missing in dst are ignored.
-func (p Patch[T]) Into(dst any) { p.IntoFormat(dst, FormatVersion) }
+func (p Patch[T]) Into(dst any) { p.into(dst, true) }
 
-// IntoFormat is Into with the rules of a format. The state machine needs it for objects with kernel options.
-func (p Patch[T]) IntoFormat(dst any, format int) {
+func (p Patch[T]) into(dst any, ordersKernopts bool) {
 	from, to := reflect.ValueOf(&p.Value).Elem(), reflect.ValueOf(dst).Elem()
 	target := fieldsOf(to.Type())
 	for i, f := range p.table().fields {
@@ -134,7 +133,7 @@ func (p Patch[T]) IntoFormat(dst any, format int) {
 		if p.given&(1<<i) != 0 {
 			field.Set(f.normal(from.FieldByIndex(f.index)))
 		}
-		if f.Name == "kernopts" && format >= FormatOrderedKernopts {
+		if f.Name == "kernopts" && ordersKernopts {
 			if added, removed := p.KernoptsChange(); added != "" || removed != "" {
 				field.SetString(kernopts.Change(field.String(), added, removed))
 			}

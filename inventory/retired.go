@@ -80,7 +80,7 @@ func (tx *Tx) returnsTo(r Retired, to recipient) bool {
 	switch {
 	case r.MAC != to.mac:
 		return false
-	case tx.Format() < FormatRetiredLeases:
+	case tx.predates(formatRetiredLeases):
 		return true
 	case to.leased:
 		return r.Node == ""
@@ -132,7 +132,7 @@ func (tx *Tx) offered(n *Node) []netip.Addr {
 	all := make([]netip.Addr, 0, len(n.Interfaces))
 	for _, a := range n.Interfaces {
 		all = append(all, a.V4)
-		if a.V6.IsValid() && tx.Format() >= FormatDHCPv6 {
+		if a.V6.IsValid() && !tx.predates(formatRetiredIPv6) {
 			all = append(all, a.V6)
 		}
 	}
@@ -141,7 +141,7 @@ func (tx *Tx) offered(n *Node) []netip.Addr {
 
 // putRetired stores an entry. The conditions of an earlier entry for the same address and machine remain.
 func (tx *Tx) putRetired(r Retired) {
-	if old, ok := get[Retired](&tx.Inventory, tRetired, "id", retiredKey(r.Addr, r.MAC)); ok && tx.Format() >= FormatRetiredLeases {
+	if old, ok := get[Retired](&tx.Inventory, tRetired, "id", retiredKey(r.Addr, r.MAC)); ok && !tx.predates(formatRetiredLeases) {
 		r.Node = cmp.Or(r.Node, old.Node)
 		r.Index = max(r.Index, old.Index)
 		if old.Until.After(r.Until) {
@@ -176,10 +176,7 @@ func (tx *Tx) EndRetirement(isSelected func(*Retired) bool) {
 }
 
 // RemedyForRetired says how to end the wait for an absent head. waiting is a hostlist of nodes, or an address.
-func (inv *Inventory) RemedyForRetired(waiting string) string {
-	if inv.Format() < FormatUnplugged {
-		return "start or remove that head, or choose another address"
-	}
+func RemedyForRetired(waiting string) string {
 	return "start that head, or unplug that machine and run `luna address release --unplugged " + waiting + "`"
 }
 

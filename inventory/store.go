@@ -3,7 +3,6 @@ package inventory
 import (
 	"fmt"
 	"iter"
-	"maps"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -95,9 +94,7 @@ type Tx struct {
 func (inv *Inventory) Begin() *Tx {
 	tx := &Tx{*inv, inv}
 	tx.store, tx.taken = inv.open(), map[ID]netip.Addr{}
-	if inv.Format() < FormatLargeClusters { // a head that has read a snapshot has no cache, so later formats use the cache only within a Tx
-		maps.Copy(tx.taken, inv.taken)
-	}
+	tx.keepCacheOfFormat1()
 	return tx
 }
 

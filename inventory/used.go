@@ -225,9 +225,6 @@ type Sighting struct {
 
 // IsNews reports whether a sighting would change the records.
 func (inv *Inventory) IsNews(s Sighting) bool {
-	if inv.Format() < FormatUsedAddresses || s.Firmware && inv.Format() < FormatFirmwareLeases {
-		return false
-	}
 	if n, exists := inv.NodeByID(s.Node); exists {
 		if _, isOfEarlier := inv.EarlierBMC(n, s.Addr); isOfEarlier { // an answer does not show which machine has the BMC
 			return false

@@ -6,7 +6,7 @@ import (
 )
 
 // Compare returns a negative number if v is older than another version of its osimage, and a positive number if v is newer.
-// The time decides only between versions from before FormatVersionSerials.
+// The time decides only between versions from before format 9.
 func (v *ImageVersion) Compare(other *ImageVersion) int {
 	return cmp.Or(cmp.Compare(v.Serial, other.Serial), v.Created.Compare(other.Created))
 }
@@ -29,8 +29,6 @@ func NewestVersion(inv *Inventory, o *OSImage) (*ImageVersion, bool) {
 func NextSerial(inv *Inventory, o *OSImage, id string) uint64 {
 	versions := inv.SortedVersions(o.ID)
 	switch {
-	case inv.Format() < FormatVersionSerials:
-		return 0
 	case len(versions) == 0:
 		return 1
 	case versions[0].ID == id:

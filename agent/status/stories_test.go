@@ -152,11 +152,11 @@ func (s *story) play(word string) {
 		report.Version = versionID(s.packs)
 	}
 	n, _ := s.View().Node("node001")
-	if word == boot.StageSuccess && s.format >= inventory.FormatSentSettings {
+	if word == boot.StageSuccess && s.format >= inventory.PreviousFormat {
 		report.FinishedBoots = s.View().FinishedBoots(n.ID) + 1
 	}
 	c := inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: report}}}
-	if part := sentParts[word]; part != "" && s.format >= inventory.FormatSentSettings {
+	if part := sentParts[word]; part != "" && s.format >= inventory.PreviousFormat {
 		c.Sent = append(c.Sent, nodeconfig.Record(s.View(), n, part, s.at))
 	}
 	s.do(c)
@@ -175,9 +175,9 @@ func (s *story) finding() api.Finding {
 	return append(all, api.Finding{})[0]
 }
 
-// inFormats runs a test with the statuses of the present format, and of the last format before boothistory.Record.
+// inFormats runs a test with the statuses of the present format, and with those that format 1 has stored.
 func inFormats(t *testing.T, name string, isNew bool, test func(t *testing.T, format int)) {
-	for _, format := range []int{inventory.FormatVersion, inventory.FormatLocalBoots - 1} {
+	for _, format := range []int{inventory.FormatVersion, 1} {
 		if format == inventory.FormatVersion || !isNew {
 			t.Run(fmt.Sprintf("%s, format %d", name, format), func(t *testing.T) { test(t, format) })
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/cli"
+	"github.com/clustervision/luna/inventory"
 )
 
 // agentCommand returns the command `luna agent`.
@@ -38,7 +39,7 @@ names. Under systemd, the agent reports the end of the start and its state
 (systemctl status luna).
 
 Exit status 78 means that a restart cannot help: the configuration is invalid, or the
-data are damaged.`,
+data are damaged or belong to a newer release.`,
 		Example: `  luna agent
   luna agent --name h1 --data-dir /var/lib/luna --bind 10.30.255.254
   luna agent --check`,
@@ -60,7 +61,7 @@ data are damaged.`,
 	return cmd
 }
 
-// exitConfig is the exit status if a restart cannot help: the configuration is invalid, or the data are damaged
+// exitConfig is the exit status if a restart cannot help: the configuration is invalid, or the data are damaged or too new
 // (EX_CONFIG in sysexits.h). systemd does not restart the agent then.
 const exitConfig = 78
 
@@ -79,15 +80,20 @@ func runAgent(cmd *cobra.Command, s *settings) error {
 	var state serviceState
 	go notify(running, &state, s.agent.Logger) // the data of a large cluster can take minutes on a slow disk
 	a, err := agent.New(s.agent)
-	if errors.Is(err, agent.ErrDamaged) || errors.Is(err, agent.ErrMismatch) {
-		return cli.Exit(exitConfig, err)
-	}
 	if err != nil {
-		return err
+		return withExitStatus(err)
 	}
 	state.agent.Store(a)
 	go reloadOnHangup(running, hangup, cmd.LocalNonPersistentFlags(), s, logLevel)
-	return a.Run(ctx)
+	return withExitStatus(a.Run(ctx))
+}
+
+// withExitStatus marks the errors after which a restart cannot help.
+func withExitStatus(err error) error {
+	if errors.Is(err, agent.ErrDamaged) || errors.Is(err, agent.ErrMismatch) || errors.Is(err, inventory.ErrFormat) {
+		return cli.Exit(exitConfig, err)
+	}
+	return err
 }
 
 // newLogger returns a logger for stderr. If stderr is the journal, the lines have the format of the journal.

@@ -30,7 +30,7 @@ func describeWait(inv *inventory.Inventory, nodes []string, absence string) stri
 	inventory.SortNames(nodes)
 	waiting := inventory.CompressHostlist(nodes)
 	return fmt.Sprintf("DHCP gives no address to %s for up to %.0f hours, because a head that is %s may still give it to the earlier machine: %s",
-		waiting, inventory.RetiredFor.Hours(), absence, inv.RemedyForRetired(waiting))
+		waiting, inventory.RetiredFor.Hours(), absence, inventory.RemedyForRetired(waiting))
 }
 
 // hasRetiredAddress reports whether a node's boot address has belonged to another machine of a node, and not every head knows.

@@ -2,7 +2,6 @@ package lineage
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -71,9 +70,6 @@ func (p Pack) place(v *inventory.ImageVersion, root Origin) {
 	for _, old := range p.Inventory.SortedVersions(p.OSImage.ID) {
 		if old.ID != v.ID && root.Has(old) {
 			v.Stems = append(v.Stems, old.Mark())
-		}
-		if v.Serial == 0 && !v.Created.After(old.Created) { // earlier formats order by the time
-			v.Created = old.Created.Add(time.Millisecond)
 		}
 	}
 }

@@ -66,7 +66,7 @@ func (s *site) step(head, action, id string) string {
 	case "forget":
 		s.origins[head] = nil
 	case "upgrade":
-		s.format = inventory.FormatVersionSerials
+		s.format = inventory.FormatVersion
 		s.must(s.do(inventory.RecordHolder{Version: id, Head: head, Held: true}))
 	case "rollback":
 		r, err := inventory.RollbackOf(inv, "o", id)
@@ -84,6 +84,13 @@ func (s *site) step(head, action, id string) string {
 }
 
 func (s *site) pack(p lineage.Pack, id string, publish bool) string {
+	if s.format == 8 { // versions have no serial, and their times decide
+		s.now = s.now.Add(time.Hour)
+		s.must(s.do(inventory.PublishVersion{OSImage: p.OSImage.Name, Head: p.Head, Version: inventory.ImageVersion{ID: id, Created: s.now}}))
+		v, _ := s.View().Version(id)
+		s.origins[p.Head] = lineage.Unpacked(s.View(), v)
+		return "ok"
+	}
 	s.now = s.now.Add(-time.Hour)
 	d, err := p.Decide(inventory.ImageVersion{ID: id, Created: s.now})
 	if err != nil {
@@ -97,7 +104,7 @@ func (s *site) pack(p lineage.Pack, id string, publish bool) string {
 	s.must(s.do(d.Command))
 	versions := s.View().SortedVersions(p.OSImage.ID)
 	boot, _ := s.View().BootVersion(p.OSImage.ID)
-	if boot.ID != id || len(versions) > 3 || s.format >= inventory.FormatVersionSerials && boot.PackedBy != p.Head {
+	if boot.ID != id || len(versions) > 3 || boot.PackedBy != p.Head {
 		s.t.Errorf("after the pack of %s on %s, nodes boot %+v, of %d versions", id, p.Head, boot, len(versions))
 	}
 	if d.Warning != "" {
@@ -128,11 +135,10 @@ func TestSequences(t *testing.T) {
 		"new path":              "h1 forget a, h1 pack b warns",
 		"grab":                  "h1 grab a, h1 pack b, h1 grab a, h1 pack c warns",
 		"import":                "h2 pack b, h1 import c, h1 pack c",
-		"format 8":              "h2 pack b, h1 pack c warns, h1 pack d, h1 pack e",
 		"format 8, upgrade":     "h1 pack b, h1 upgrade b, h1 pack c, h2 pack d refused",
 	} {
 		t.Run(name, func(t *testing.T) {
-			format := inventory.FormatVersionSerials
+			format := inventory.FormatVersion
 			if strings.HasPrefix(name, "format 8") {
 				format = 8
 			}

@@ -1,0 +1,36 @@
+package fsm
+
+import (
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/inventory"
+)
+
+// statusBefore9 is statusAfter for the formats before 9.
+func statusBefore9(tx *inventory.Tx, n *inventory.Node, earlier inventory.Status, report inventory.NodeStatus) inventory.Status {
+	if isFormat1(tx) {
+		status := report.Replacing(earlier)
+		status.Boots = status.AddBoot(earlier)
+		return status
+	}
+	if marked, isLate := boothistory.RecordLate(earlier, report); isLate {
+		return marked
+	}
+	return boothistory.Record(n, earlier, report.Status)
+}
+
+// disksBefore9 is disksAfter for the formats before 9.
+func disksBefore9(earlier, report inventory.Status) inventory.DiskStatus {
+	d := earlier.Disks
+	switch {
+	case report.Stage == plan.StageSuccess && !report.Failed && (earlier.Run == "" || earlier.Run == report.Run):
+		d.Bootable = false
+		if report.Disks.MAC != "" {
+			d = report.Disks
+			d.Order = max(d.Order, earlier.Disks.Order)
+		}
+	case report.Stage == plan.StagePartScript && earlier.Run == report.Run:
+		d.Bootable = false
+	}
+	return d
+}
