@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -34,6 +36,7 @@ func unfinishedUpgrade(t *testing.T, format int) []*agenttest.Head {
 		})
 	})
 	awaitFormat(t, heads[:2], format)
+	heads[0].Do(t, inventory.ChangeHead{Name: "h1", Weight: new(2)}) // reads wait for a command after Raft's own entry for the restore
 	return heads
 }
 
@@ -114,6 +117,13 @@ func TestUpgradeFromThePreviousRelease(t *testing.T) {
 	refused(t, "the admission of an old head", err, "install luna test on it")
 	heads[2].Run(t)
 	awaitFormat(t, heads, inventory.FormatVersion)
+	agenttest.Eventually(t, 20*time.Second, "h1 has a snapshot of the new format", func() bool {
+		files, _ := filepath.Glob(filepath.Join(h.Config.DataDir, "raft/snapshots/*/state.bin"))
+		return slices.ContainsFunc(files, func(file string) bool {
+			snapshot, _ := os.ReadFile(file)
+			return bytes.Contains(snapshot, fmt.Appendf(nil, `"v":%d,`, inventory.FormatVersion))
+		})
+	})
 }
 
 // TestEntryOfANewerRelease: the agent stops with the way out, also after a restart.

@@ -55,6 +55,9 @@ func (r *replica) compact(log *slog.Logger) {
 	}
 }
 
+// RequestSnapshot makes a snapshot due, however short the entries since the last one have taken.
+func (r *replica) RequestSnapshot() { r.machine.replay.Add(int64(24 * time.Hour)) }
+
 // shortenLog removes the entries before the last bytes of the log. The entries after the older snapshot stay, because they replace a
 // damaged newer snapshot.
 func (s *storage) shortenLog(bytes int) error {

@@ -147,6 +147,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 	parts.Go(func() { m.Monitor.run(ctx, m.CatchUp, m.askExcluded) })
 	parts.Go(func() { m.Keys.run(ctx) })
 	parts.Go(func() { m.register(ctx) })
+	parts.Go(func() { m.snapshotAfterUpgrade(ctx) })
 	parts.Go(func() { m.watchDisk(ctx) })
 	parts.Go(func() { m.watchAddresses(ctx) })
 	parts.Go(func() { m.announceChanges(ctx) })

@@ -91,3 +91,13 @@ func (r *Replica) checkUpgrade(ctx context.Context, c inventory.Command) error {
 	}
 	return r.members.UnfinishedUpgrade()
 }
+
+// snapshotAfterUpgrade takes a snapshot when the format has risen. The next start then applies no entries of old formats, and an
+// older release refuses the snapshot with a message, whereas it would panic at an entry.
+func (m *Mesh) snapshotAfterUpgrade(ctx context.Context) {
+	isOlder := func(inv *inventory.Inventory) bool { return inv.Format() > 0 && inv.Format() < inventory.FormatVersion }
+	isNewest := func(inv *inventory.Inventory) bool { return inv.Format() == inventory.FormatVersion }
+	if m.WaitFor(ctx, isOlder) == nil && m.WaitFor(ctx, isNewest) == nil {
+		m.Peer.RequestSnapshot()
+	}
+}
