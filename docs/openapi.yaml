@@ -5002,17 +5002,17 @@ components:
           description: the present boot has the target system, or will get it
           type: boolean
         excused:
-          description: the failure concerns only the node, and holds no other node back; missing up to release 2.1.0
+          description: the failure concerns only the node, and holds no other node back
           type: boolean
         failure:
           description: why the last turn has failed
           type: string
         format:
-          description: format of the cluster; the following fields need format 10
+          description: format of the cluster
           format: int64
           type: integer
         group:
-          description: group of the node; this and the following fields need format 11, and are missing for a pinned node
+          description: group of the node; this and the following fields are missing for a pinned node
           type: string
         health:
           $ref: "#/components/schemas/Health"
