@@ -31,12 +31,12 @@ func TestTokenFollowsItsCard(t *testing.T) {
 	n, _ := h.View().Node("node001")
 	machine := h.View().StoredStatus(n.ID).Machine
 	answer := func(card inventory.MAC) int {
-		token := boot.Token{Kind: boot.CmdlineToken, Node: n.ID, Machine: machine, Card: card}
+		token := boot.Token{Kind: boot.NodeToken, Node: n.ID, Machine: machine, Card: card}
 		url := "http://" + netip.AddrPortFrom(other.Config.Bind, uint16(other.Config.HTTPPort)).String() + "/status?node=node001"
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(`{"stage": "install.prescript"}`))
 		noError(t, err)
 		r.Header.Set("Authorization", "Bearer "+token.String(c.Secrets))
-		response, err := http.DefaultClient.Do(r)
+		response, err := kit.AsInstaller(r)
 		noError(t, err)
 		response.Body.Close()
 		return response.StatusCode

@@ -12,9 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clustervision/luna/agent/agenttest"
-	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
@@ -176,10 +174,9 @@ func TestImportRecordsPackages(t *testing.T) {
 	t.Parallel()
 	imagetest.NeedRoot(t, "dpkg-query")
 	dir := t.TempDir()
-	h := agenttest.Start(t, "h1", func(c *config.Config) { c.Installer = dir + "/luna-install" })
+	h := agenttest.Start(t, "h1")
 	agenttest.Init(t, h)
 	s := contentsSite{packSite{T: t, tree: dir + "/tree"}, administrator{t, h}}
-	imagetest.Write(t, dir, map[string]string{"luna-install": boot.InstallerMark})
 	s.write("boot/vmlinuz-6.1", "kernel")
 	s.write("lib/modules/6.1/modules.dep", "kernel/drivers/net/usb/r8152.ko:\n")
 	s.write("lib/modules/6.1/kernel/drivers/net/usb/r8152.ko", imagetest.KernelModule(t))

@@ -15,7 +15,6 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/internal/text/finding"
@@ -76,8 +75,6 @@ var faultExamples = []faultExample{
 	{rule: "torrent_if", commands: "group set g torrent_if=ib0"},
 	{rule: "refused boot", commands: "group set g postscript=date", version: withoutDracut, problem: true},
 	{rule: "refused boot", commands: "node set n[1-2] service=yes", version: withoutDracut, problem: true},
-	{rule: "old installer", commands: "network set far mtu=2044", version: func(v *inventory.ImageVersion) { v.Features = []string{"base", "router"} }, problem: true},
-	{rule: "old installer", commands: "group set g root=disk; node set n1 version=" + firstVersion, problem: true},
 	{rule: "boot loaders for disks", commands: "group set g root=disk", version: withoutUEFI},
 	{rule: "compressed root", commands: "group set g root=compressed"},
 	{rule: "secure boot", commands: "group set g secureboot=ipxe"},
@@ -214,7 +211,6 @@ func newSmallSite(t *testing.T, change func(*inventory.ImageVersion)) administra
 	h := agenttest.Mesh(t, 1)[0]
 	v := publish(t, h).ImageVersion
 	v.ID = "1111111111111111"
-	v.Features = boot.InstallerFeatures([]byte(boot.InstallerMark))
 	v.UIDs = map[string]int{"root": 0}
 	if change != nil {
 		change(&v)

@@ -16,11 +16,6 @@ func TestFilesInThePlan(t *testing.T) {
 	s := newVersionSite(t)
 	s.luna("file add /etc/key content=hunter2{{.Node.Name}} --secret --template")
 	s.luna("account add ann uid=2000 password=$6$salt$hash")
-	if text := s.fetch(s.head, "n1", "plan"); !strings.Contains(text, `"node":"n1"`) || strings.Contains(text, "setup\"") {
-		t.Errorf("the installer of an earlier release gets the plan %s", text)
-	}
-	s.first.Features = boot.InstallerFeatures([]byte(boot.InstallerMark))
-	s.pack("compute", "b")
 	for _, line := range []string{"node show n1 --script install", "file list -o json", "account show ann -o json", "export", "log --diff", "cluster status"} {
 		if out, _ := s.try(line); strings.Contains(out, "hunter2") || strings.Contains(out, "aHVudGVy") || strings.Contains(out, "salt") || strings.Contains(out, "usage") {
 			t.Errorf("luna %s prints a secret, or is unknown:\n%s", line, out)

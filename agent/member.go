@@ -160,7 +160,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	reporter := status.New(m.mesh)
 	m.reporter = reporter
 	registry := metrics.New(m.mesh, reporter, m.events, m.images.Sent)
-	redeployments := redeploy.New(m.mesh, m.images.Path)
+	redeployments := redeploy.New(m.mesh, m.images.Files)
 	if !cfg.Witness {
 		m.nodes = nodes.New(m.mesh, m.images, m.logins, m.switches, m.events, registry, m.serveNodes)
 		redeployments.Sent = m.nodes.RecordSent

@@ -29,7 +29,6 @@ func newImportedSite(t *testing.T) importedSite {
 	h := agenttest.Mesh(t, 1)[0]
 	v := publish(t, h).ImageVersion
 	v.ID = "1111111111111111"
-	v.Features = boot.InstallerFeatures([]byte(boot.InstallerMark))
 	h.Do(t, inventory.PublishVersion{OSImage: "compute", Version: v, Head: h.Name})
 	addHeadAt(t, h, netip.MustParsePrefix("10.97.0.1/16"))
 	s := importedSite{administrator{t, h}, t.TempDir()}

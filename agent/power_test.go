@@ -238,7 +238,7 @@ func report(t *testing.T, h *agenttest.Head, n *inventory.Node, r boot.Report) {
 	req, err := http.NewRequestWithContext(t.Context(), "POST", url, bytes.NewReader(body))
 	noError(t, err)
 	req.Header.Set("Authorization", "Bearer "+h.BootToken(n.Name))
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := kit.AsInstaller(req)
 	noError(t, err)
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusNoContent {

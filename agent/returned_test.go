@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/test/kit"
 )
 
 const delaysInstallations = "has seen no leader since its start"
@@ -26,9 +27,8 @@ func answerTo(t *testing.T, h *agenttest.Head, node, path string) (int, string) 
 	url += "&ticket=" + boot.NewTicket(c.Secrets, n.MAC, time.Now())
 	request, err := http.NewRequestWithContext(t.Context(), "GET", url, nil)
 	noError(t, err)
-	request.Close = true // the head restarts
 	request.Header.Set("Authorization", "Bearer "+h.BootToken(node))
-	r, err := http.DefaultClient.Do(request)
+	r, err := kit.AsInstaller(request)
 	noError(t, err)
 	defer r.Body.Close()
 	text, err := io.ReadAll(r.Body)

@@ -45,7 +45,7 @@ func TestSendfile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			whole := readAfterPause(t, askFrom(t, node, "GET", url+path, ""), "queuedResponse")
-			if !bytes.HasSuffix(whole, content) {
+			if !bytes.Contains(whole, content) {
 				t.Fatal("the content differs")
 			}
 			part := readAfterPause(t, askFrom(t, stranger, "GET", url+path, "bytes=100-8000000"), "boot.(*Handler)")
@@ -59,7 +59,7 @@ func TestSendfile(t *testing.T) {
 	}
 }
 
-// publishBootFiles publishes a version whose kernel and initrds end with the content, and returns its ID.
+// publishBootFiles publishes a version whose kernel and initrds have the content, and returns its ID.
 func publishBootFiles(t *testing.T, h *agenttest.Head, content []byte) string {
 	var microcode, small bytes.Buffer
 	archive := cpio.NewWriter(&microcode)
@@ -75,6 +75,7 @@ func publishBootFiles(t *testing.T, h *agenttest.Head, content []byte) string {
 	noError(t, parts.Close())
 	v := publish(t, h).ImageVersion
 	v.ID, v.Created = "1111111111111111", time.Now().UTC()
+	v.Compression = inventory.CompressionGzip
 	v.Kernel = storeArtifact(t, h, "kernel", content)
 	v.Initrd = storeArtifact(t, h, "initrd", append(microcode.Bytes(), content...))
 	v.SmallInitrd = storeArtifact(t, h, "small", small.Bytes())

@@ -10,6 +10,7 @@ import (
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
 )
 
 // TestSettingsPrecedeTheSuccess: a busy head needs a second to store the settings in a plan. A fast node reports its success to
@@ -33,7 +34,7 @@ func TestSettingsPrecedeTheSuccess(t *testing.T) {
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(success))
 	noError(t, err)
 	request.Header.Set("Authorization", "Bearer "+idle.BootToken("n1"))
-	answer, err := http.DefaultClient.Do(request)
+	answer, err := kit.AsInstaller(request)
 	noError(t, err)
 	noError(t, answer.Body.Close())
 

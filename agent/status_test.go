@@ -44,7 +44,7 @@ func TestWrongClock(t *testing.T) {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
 		noError(t, err)
 		req.Header.Set("Authorization", "Bearer "+wrong.BootToken("node001"))
-		r, err := http.DefaultClient.Do(req) // again each time: a head drops old reports after a pause of the process
+		r, err := kit.AsInstaller(req) // again each time: a head drops old reports after a pause of the process
 		if err != nil {
 			return false
 		}

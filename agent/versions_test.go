@@ -116,7 +116,7 @@ func (s versionSite) fetch(h *agenttest.Head, node, kind string) string {
 	request, err := http.NewRequestWithContext(s.Context(), "GET", "http://"+netip.AddrPortFrom(h.Config.Bind, uint16(h.Config.HTTPPort)).String()+path, nil)
 	noError(s.T, err)
 	request.Header.Set("Authorization", "Bearer "+h.BootToken(node))
-	r, err := http.DefaultClient.Do(request)
+	r, err := kit.AsInstaller(request)
 	noError(s.T, err)
 	defer r.Body.Close()
 	b, err := io.ReadAll(r.Body)

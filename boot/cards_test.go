@@ -2,7 +2,6 @@ package boot
 
 import (
 	"io"
-	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -52,17 +51,6 @@ func TestOtherCardIsNoSetting(t *testing.T) {
 	}
 }
 
-func TestOlderInstallerWithOtherCard(t *testing.T) {
-	inv, n := withOtherCard()
-	s := Site{Inventory: inv}
-	if err := Refusal(s, n); err != nil {
-		t.Errorf("the node cannot boot from its first card: %v", err)
-	}
-	if r := s.withIgnored(n, Report{Stage: StageSuccess}); !strings.Contains(strings.Join(r.Problems, " "), "other_macs") {
-		t.Errorf("the problems do not name the unused card: %q", r.Problems)
-	}
-}
-
 var tokenPattern = regexp.MustCompile(`Ag[EI][\w-]{64,}`)
 
 // tokensOf returns the tokens that a machine gets over a card, by their way to the machine.
@@ -78,15 +66,9 @@ func (s *server) tokensOf(t *testing.T, card inventory.MAC) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, _ := s.inv.Node("node001")
-	image, version, _ := Site{Inventory: s.inv}.version(n)
-	copied := *version
-	copied.TokenInInitrd = false
-	args, _ := Site{Inventory: s.inv}.kernelArgs(n, image, &copied, ticketOf(card))
 	tokens := map[string]string{
-		"TFTP":         string(archive),
-		"HTTP":         read(t, s.ask("GET", "/"+initrd, fromNode1, "", "")),
-		"command line": args,
+		"TFTP": string(archive),
+		"HTTP": read(t, s.ask("GET", "/"+initrd, fromNode1, "", "")),
 	}
 	for way, text := range tokens {
 		tokens[way] = tokenPattern.FindString(text)
@@ -141,34 +123,25 @@ func TestTokenOfACard(t *testing.T) {
 
 // Each token ends with its card, whatever the number of the machine says. Heads before format 10 know no token with a card.
 func TestEachTokenNamesItsCard(t *testing.T) {
-	for format, want := range map[int]inventory.MAC{inventory.FormatMachines - 1: "", inventory.FormatMachines: macOne} {
-		s := newServer(t)
-		tx := s.inv.Begin()
-		tx.Enter(format, time.Time{})
-		s.inv = tx.Commit(2)
-		n, _ := s.inv.Node("node001")
-		kexec, err := KexecOf(Site{Inventory: s.inv}, n)
-		if err != nil {
-			t.Fatal(err)
+	s := newServer(t)
+	n, _ := s.inv.Node("node001")
+	kexec, err := KexecOf(Site{Inventory: s.inv}, n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tokens := s.tokensOf(t, macOne)
+	tokens["kexec"] = tokenPattern.FindString(string(kexec.Token))
+	moved := *n
+	moved.MAC = macOther
+	tx := s.inv.Begin()
+	tx.Put(&moved)
+	s.inv = tx.Commit(3)
+	for way, text := range tokens {
+		if token, err := ParseToken(secrets, text); err != nil || token.Card != macOne {
+			t.Errorf("%s: the token names the card %q (%v)", way, token.Card, err)
 		}
-		tokens := s.tokensOf(t, macOne)
-		tokens["kexec"] = tokenPattern.FindString(string(kexec.Token))
-		if code := s.ask("GET", "/plan?node=node001", fromNode1, nodeToken, "").StatusCode; code != http.StatusOK {
-			t.Errorf("format %d: a token from before the upgrade is answered %d", format, code)
-		}
-		moved := *n
-		moved.MAC = macOther
-		tx = s.inv.Begin()
-		tx.Put(&moved)
-		s.inv = tx.Commit(3)
-		for way, text := range tokens {
-			if token, err := ParseToken(secrets, text); err != nil || token.Card != want {
-				t.Errorf("format %d, %s: the token names the card %q, want %q (%v)", format, way, token.Card, want, err)
-			}
-			answer := read(t, s.ask("GET", "/plan?node=node001", fromNode1, text, ""))
-			if isRefused := strings.Contains(answer, ErrTokenCard.Error()); isRefused != (want != "") {
-				t.Errorf("format %d, %s: after a new MAC address, the answer is %.100s", format, way, answer)
-			}
+		if answer := read(t, s.ask("GET", "/plan?node=node001", fromNode1, text, "")); !strings.Contains(answer, ErrTokenCard.Error()) {
+			t.Errorf("%s: after a new MAC address, the answer is %.100s", way, answer)
 		}
 	}
 }

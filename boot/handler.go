@@ -2,8 +2,6 @@ package boot
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/node/topology"
+	setups "github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -29,9 +28,8 @@ type HandlerConfig struct {
 	Delay func() error
 	// Live reports whether a head, by name, is alive and serves nodes. Nil: all heads are.
 	Live func(head string) bool
-	// Files returns the path of an artifact by its SHA-256 in lower-case hex. ok is false if the head does not hold
-	// the artifact.
-	Files func(sha256 string) (path string, ok bool)
+	// Files has the artifacts and the installers of this head.
+	Files *Files
 	// Parts returns the list of the parts of an artifact, for other heads. Nil: heads download whole artifacts.
 	Parts func(ctx context.Context, sha256 string) ([]byte, error)
 	// Queue limits the downloads of kernels and initrds.
@@ -72,7 +70,7 @@ type HandlerConfig struct {
 //	/status?node=N                receives a Report
 //	/boot/VERSION/vmlinuz         kernel of an image version; also available under the file name of Luna 1.2
 //	/boot/VERSION/initrd          initrd of an image version; likewise
-//	/boot/VERSION/initrd/TICKET   the initrd with the boot token for the node of the machine
+//	/boot/VERSION/initrd/TICKET   the initrd with the installer, and the boot token for the node of the machine
 //	/boot/VERSION/shim.efi        the shim of an image version, for iPXE
 //	/sb/..., /grub/...            signed boot loaders, and the scripts for GRUB: see signedFiles
 //	/boot/LOADER                  undionly.kpxe, snponly.efi, ...
@@ -90,10 +88,9 @@ type HandlerConfig struct {
 // proves nothing.
 type Handler struct {
 	HandlerConfig
-	mux     *http.ServeMux
-	setups  setupCache
-	initrds initrdCache
-	racks   topology.Cache
+	mux    *http.ServeMux
+	setups setups.Cache
+	racks  topology.Cache
 }
 
 // NewHandler returns a Handler.
@@ -220,7 +217,7 @@ func (h *Handler) token(r *http.Request, inv *inventory.Inventory) (Token, error
 		return Token{}, err
 	}
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	if t.Kind == NodeToken && (err != nil || from.Port() >= firstUnprivilegedPort) {
+	if t.Kind != HeadToken && (err != nil || from.Port() >= firstUnprivilegedPort) {
 		return Token{}, ErrTokenPort
 	}
 	return t, nil
@@ -249,7 +246,7 @@ func (h *Handler) checkToken(r *http.Request, inv *inventory.Inventory, n *inven
 	return t, nil
 }
 
-// isOtherMachine reports whether a request comes from the range for unknown machines, although the node has a fixed address. A released
+// isOtherMachine reports whether a request comes from the range for unknown machines, although the node has a fixed address. The
 // installer asks DHCP if no card has the MAC address of its node. It keeps the address when the heads lose its lease, as in a restore.
 func isOtherMachine(inv *inventory.Inventory, n *inventory.Node, from netip.Addr) bool {
 	network, ok := inv.NetworkOf(from)
@@ -282,47 +279,6 @@ func (h *Handler) mayFetch(w http.ResponseWriter, r *http.Request) bool {
 func unauthorized(w http.ResponseWriter, err error) {
 	w.Header().Set("WWW-Authenticate", `Bearer realm="luna boot"`)
 	refuse(w, http.StatusUnauthorized, "%v", err)
-}
-
-func (h *Handler) plan(w http.ResponseWriter, r *http.Request) {
-	if !h.current(w) || delays(w, h.Delay()) {
-		return
-	}
-	s := h.site(remote(r))
-	n, ok := h.node(w, r, s.Inventory)
-	if !ok {
-		return
-	}
-	if _, err := h.checkToken(r, s.Inventory, n); err != nil {
-		unauthorized(w, fmt.Errorf("node '%s': %w", n.Name, err))
-		return
-	}
-	s.topology = h.racks.Of(s.Inventory)
-	plan, err := s.askedBy(r).Plan(n, r.URL.Query().Get("version"))
-	if err != nil {
-		if errors.As(err, new(oldInstallerError)) { // the installer would report the failure only after ten minutes
-			h.Report(n, Report{Stage: StageRequest, Failed: true, Message: err.Error()})
-		}
-		refuse(w, http.StatusNotFound, "%v", err)
-		return
-	}
-	h.addSetup(&plan, s.Inventory, n)
-	plan.Microcode = microcodeOf(s.Inventory, n, plan.ImageVersion)
-	body, err := json.Marshal(plan)
-	if err != nil {
-		h.Logger.Error("cannot encode the install plan", "node", n.Name, "err", err)
-		refuse(w, http.StatusInternalServerError, "the plan of node '%s' cannot be encoded: %v", n.Name, err)
-		return
-	}
-	// After a failed installation, a node polls its plan every few seconds and starts again when the plan changes.
-	tag := fmt.Sprintf(`"%x"`, sha256.Sum256(body))
-	w.Header().Set("ETag", tag)
-	if r.Header.Get("If-None-Match") == tag {
-		w.WriteHeader(http.StatusNotModified)
-		return
-	}
-	h.Sent(s.Inventory, n, inventory.SentPlan)
-	send(w, "application/json", append(body, '\n'))
 }
 
 func (h *Handler) torrent(w http.ResponseWriter, r *http.Request) {

@@ -47,7 +47,7 @@ func (h *Handler) version(w http.ResponseWriter, r *http.Request) (*inventory.Im
 	return v, ok
 }
 
-// initrdWithToken answers with an initrd of a version. Before the initrd comes an archive with the boot token for
+// initrdWithToken answers with the initrd that a machine boots, which has the boot token for
 // the machine's node. Ordinary users of the node cannot read the initrd, but they can read the kernel command line.
 //
 // With card=, the bus ID of a network card, the answer is the small initrd for this card. For an unknown card, the answer is
@@ -73,39 +73,15 @@ func (h *Handler) initrdWithToken(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	query := r.URL.Query()
-	initrd, ok := openInitrd(h, w, v, newToken(inv, n, NodeToken, mac), query.Get("card"), query.Get("cpu"))
-	if !ok {
+	initrd, err := h.Files.Initrd(v, InitrdRequest{newToken(inv, n, mac), query.Get("card"), query.Get("cpu")})
+	if err != nil {
+		refuse(w, http.StatusNotFound, "%v: ask another head", err)
 		return
 	}
 	defer initrd.Close()
 	w.Header().Set("Content-Type", "application/octet-stream")
 	queued := h.Queue.Response(excerpt.Response{ResponseWriter: w}, r, inv)
 	http.ServeContent(queued, r, "", time.Time{}, initrd)
-}
-
-// openInitrd opens the small initrd for a network card, or the complete initrd if the card is unknown. If the file is missing
-// on this head, openInitrd refuses the request.
-func openInitrd(h *Handler, w http.ResponseWriter, v *inventory.ImageVersion, token, card, cpus string) (*excerpt.File, bool) {
-	if card != "" && v.SmallInitrd.SHA256 != "" {
-		f, ok := h.open(w, v.SmallInitrd)
-		if !ok {
-			return nil, false
-		}
-		initrd, err := h.initrds.open(f, token, card, cpus)
-		if err == nil {
-			return initrd, true
-		}
-		h.Logger.Info("sending the complete initrd", "image", v.ID, "err", err)
-	}
-	f, ok := h.open(w, v.Initrd)
-	if !ok {
-		return nil, false
-	}
-	initrd, err := h.initrds.open(f, token, "", cpus)
-	if err != nil {
-		refuse(w, http.StatusNotFound, "this head cannot read that file: ask another head")
-	}
-	return initrd, err == nil
 }
 
 // bootFile serves loaders. It also serves kernels and initrds under their file names in Luna 1.2.
@@ -144,37 +120,15 @@ func (h *Handler) artifact(w http.ResponseWriter, r *http.Request) {
 // serve answers with an artifact. The content of an artifact never changes, so its hash is the ETag, and the
 // answer has no modification time.
 func (h *Handler) serve(w http.ResponseWriter, r *http.Request, a inventory.Artifact) {
-	f, ok := h.open(w, a)
-	if !ok {
+	f, err := h.Files.Open(a)
+	if err != nil {
+		refuse(w, http.StatusNotFound, "%v: ask another head", err)
 		return
 	}
 	defer f.Close()
 	w.Header().Set("ETag", `"`+a.SHA256+`"`)
 	w.Header().Set("Content-Type", "application/octet-stream")
 	http.ServeContent(w, r, "", time.Time{}, f)
-}
-
-// open opens an artifact, or refuses the request, so that the client asks the next head. A truncated file is
-// refused too, because firmware would boot a truncated kernel.
-func (h *Handler) open(w http.ResponseWriter, a inventory.Artifact) (*os.File, bool) {
-	path, ok := h.Files(a.SHA256)
-	if !ok {
-		refuse(w, http.StatusNotFound, "this head does not hold that file (yet): ask another head")
-		return nil, false
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		h.Logger.Error("cannot open an artifact", "path", path, "err", err)
-		refuse(w, http.StatusNotFound, "this head cannot read that file: ask another head")
-		return nil, false
-	}
-	if st, err := f.Stat(); err != nil || a.Size > 0 && st.Size() != a.Size {
-		f.Close()
-		h.Logger.Error("the size of an artifact is wrong", "path", path, "size", a.Size, "err", err)
-		refuse(w, http.StatusNotFound, "this head's copy of that file is damaged: ask another head")
-		return nil, false
-	}
-	return f, true
 }
 
 // OpenTFTP returns the file with the name for the machine with the address, for the TFTP server. The files are the

@@ -16,7 +16,7 @@ func (h signedFiles) script(q signedRequest) (string, error) {
 	s := h.site(remote(q.Request))
 	switch q.file {
 	case "files.cfg":
-		if v, ok := s.Inventory.Version(q.URL.Query().Get("version")); ok && h.holds(v.Kernel, v.Initrd, v.SmallInitrd) {
+		if v, ok := s.Inventory.Version(q.URL.Query().Get("version")); ok && h.canBoot(v) {
 			return "set luna_files=1\n", nil
 		}
 		return "", fmt.Errorf("this head does not hold that version (yet): %w", fs.ErrNotExist)

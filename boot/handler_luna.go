@@ -15,7 +15,6 @@ import (
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
-	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -279,8 +278,29 @@ func (h *Handler) status(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, "%v", err)
 		return
 	}
-	h.Report(n, token.finish(h.site(remote(r)).askedBy(r).withIgnored(n, report)))
+	h.Report(n, token.finish(h.site(remote(r)).withIgnored(n, report)))
 	w.WriteHeader(http.StatusNoContent)
+}
+
+// withIgnored adds a problem to the report of a success, if root=compressed or fips=1 had no effect.
+func (s Site) withIgnored(n *inventory.Node, r Report) Report {
+	if r.Stage != StageSuccess {
+		return r
+	}
+	in, err := s.installation(n, r.Version)
+	if err != nil {
+		return r
+	}
+	all := problem.Join(r.Problems, r.Topics)
+	g, _ := s.Inventory.GroupByID(n.Group) // exists, because the node has a version
+	for _, text := range bootpath.NotCompressed(s.Inventory, g, n, in.version) {
+		all = append(all, problem.New(problem.CompressedRoot, "", text))
+	}
+	if err := bootpath.CheckFIPS(in.image.Name, in.image.OSImageSettings); err != nil { // stored by an earlier release
+		all = append(all, problem.New(problem.FIPS, "", err.Error()))
+	}
+	r.Problems, r.Topics = problem.Split(all)
+	return r
 }
 
 // limit checks a report and truncates long texts, because every head stores the reports of all nodes.
@@ -297,7 +317,6 @@ func (r *Report) limit(node string) error {
 		}
 	}
 	r.Percent = min(max(r.Percent, 0), 100)
-	r.Message = released.WarnOfWideAdvice(r.Message)
 	r.Message = r.Message[max(0, len(r.Message)-maxReportText):]
 	cut := func(text string, n int) string { return strings.ToValidUTF8(first(text, n), "") }
 	problems := problem.Limit(problem.Join(r.Problems, r.Topics), problem.Max)

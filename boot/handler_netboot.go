@@ -109,7 +109,7 @@ func (h netbootFiles) start(w http.ResponseWriter, r *http.Request, s Site, n *i
 // hasAll reports whether this head has all files of an entry, and refuses the request if not. A started program cannot ask another head.
 func (h netbootFiles) hasAll(w http.ResponseWriter, entry *inventory.Netboot) bool {
 	for _, f := range entry.AllFiles() {
-		if _, ok := h.Files(f.SHA256); !ok {
+		if _, ok := h.Files.Path(f.SHA256); !ok {
 			refuse(w, http.StatusNotFound, "this head does not hold %s of netboot entry '%s' (yet): ask another head", f.Name, entry.Name)
 			return false
 		}

@@ -14,7 +14,7 @@ func serveParts(h *Handler, w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	sum := r.PathValue("sha256")
-	if _, ok := h.Files(sum); !ok || !isSHA256(sum) || h.Parts == nil {
+	if _, ok := h.Files.Path(sum); !ok || !isSHA256(sum) || h.Parts == nil {
 		refuse(w, http.StatusNotFound, "this head does not hold that file (yet): ask another head")
 		return
 	}

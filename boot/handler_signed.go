@@ -93,7 +93,7 @@ func (h signedFiles) holds(artifacts ...inventory.Artifact) bool {
 		if a.SHA256 == "" {
 			return false
 		}
-		path, ok := h.Files(a.SHA256)
+		path, ok := h.Files.Path(a.SHA256)
 		info, err := os.Stat(path)
 		return !ok || err != nil || info.Size() != a.Size
 	})
@@ -122,7 +122,7 @@ func (h signedFiles) program(q signedRequest, r role) (io.ReadSeekCloser, error)
 	if v == nil {
 		return nil, errNoChain
 	}
-	return h.artifact(map[role]inventory.Artifact{roleShim: v.SecureBoot.Shim, roleLoader: v.SecureBoot.GRUB, roleMokManager: v.SecureBoot.MokManager}[r])
+	return h.Files.Open(map[role]inventory.Artifact{roleShim: v.SecureBoot.Shim, roleLoader: v.SecureBoot.GRUB, roleMokManager: v.SecureBoot.MokManager}[r])
 }
 
 // shim answers with the shim of a version.
@@ -134,13 +134,9 @@ func (h signedFiles) shim(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// artifact opens the file of an artifact.
-func (h signedFiles) artifact(a inventory.Artifact) (*os.File, error) {
-	if a.SHA256 == "" || !h.holds(a) {
-		return nil, fmt.Errorf("this head does not hold that file (yet): %w", fs.ErrNotExist)
-	}
-	path, _ := h.Files(a.SHA256)
-	return os.Open(path)
+// canBoot reports whether this head has all that a node loads for a version.
+func (h signedFiles) canBoot(v *inventory.ImageVersion) bool {
+	return h.holds(v.Kernel, v.Initrd, v.SmallInitrd) && h.Files.Installers.Check(h.Files.Architecture(v)) == nil
 }
 
 // openKernel serves boot/VERSION/vmlinuz and boot/VERSION/initrd/TICKET by TFTP, for a GRUB without HTTP.
@@ -149,7 +145,7 @@ func (h signedFiles) openKernel(name, card, cpus string) (io.ReadSeekCloser, err
 	id, file, _ := strings.Cut(strings.TrimPrefix(name, "boot/"), "/")
 	v, ok := inv.Version(id)
 	if ok && file == "vmlinuz" {
-		return h.artifact(v.Kernel)
+		return h.Files.Open(v.Kernel)
 	}
 	ticket, isInitrd := strings.CutPrefix(file, "initrd/")
 	mac, err := h.machine(ticket)
@@ -157,21 +153,7 @@ func (h signedFiles) openKernel(name, card, cpus string) (io.ReadSeekCloser, err
 	if !ok || !isInitrd || err != nil || !isNode {
 		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
-	token := newToken(inv, n, NodeToken, mac)
-	if card != "" {
-		if initrd, err := h.openInitrd(v.SmallInitrd, token, card, cpus); err == nil {
-			return initrd, nil
-		}
-	}
-	return h.openInitrd(v.Initrd, token, "", cpus)
-}
-
-func (h signedFiles) openInitrd(a inventory.Artifact, token, card, cpus string) (io.ReadSeekCloser, error) {
-	f, err := h.artifact(a)
-	if err != nil {
-		return nil, err
-	}
-	return h.initrds.open(f, token, card, cpus)
+	return h.Files.Initrd(v, InitrdRequest{newToken(inv, n, mac), card, cpus})
 }
 
 // openTFTP returns a file of signedFiles for a TFTP name, which can have a query like a URL.

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/inventory"
 )
@@ -39,14 +40,15 @@ func newServer(t *testing.T) *server {
 		writeFile(t, filepath.Join(dir, hash(digit)), fmt.Appendf(nil, "%-1000s", content))
 	}
 	writeFile(t, dir+"/undionly.kpxe", []byte("a loader"))
+	writeFile(t, dir+"/luna-install", []byte(plan.InstallerMark))
 	s := &server{inv: fixture()}
 	s.Handler = NewHandler(HandlerConfig{
 		View: func() *inventory.Inventory { return s.inv },
-		Files: func(sha string) (string, bool) {
+		Files: &Files{Installers: &Installers{Path: dir + "/luna-install"}, Logger: slog.New(slog.DiscardHandler), Path: func(sha string) (string, bool) {
 			path := filepath.Join(dir, sha)
 			_, err := os.Stat(path)
 			return path, err == nil
-		},
+		}},
 		Parts:   func(context.Context, string) ([]byte, error) { return []byte("the parts"), nil },
 		Current: func() bool { return true },
 		Queue:   new(Queue),
@@ -94,6 +96,7 @@ func (s *server) ask(method, target, from, token, body string) *http.Response {
 		r.RemoteAddr = netip.AddrPortFrom(a, 700).String()
 	}
 	if token != "" {
+		r.Header.Set("User-Agent", plan.InstallerMark)
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	w := httptest.NewRecorder()
@@ -121,12 +124,15 @@ const (
 // nodeToken is a token of node001 before its first installation.
 var nodeToken = Token{NodeToken, 51, 0, 0, ""}.String(secrets)
 
+// bootedToken also names the card, like each token in an initrd.
+var bootedToken = Token{NodeToken, 51, 0, 0, macOne}.String(secrets)
+
 func ticketOf(mac inventory.MAC) string { return NewTicket(secrets, mac, clock) }
 
 func TestHandler(t *testing.T) {
 	const user = fromNode1 + ":40000"
 	other := Token{NodeToken, 52, 0, 0, ""}.String(secrets)
-	older := Token{CmdlineToken, 51, 0, 0, ""}.String(secrets)
+	older := Token{2, 51, 0, 0, ""}.String(secrets) // from the kernel command line of release 2.2.0
 	head := Token{Kind: HeadToken}.String(secrets)
 	one, two, four, new := ticketOf(macOne), ticketOf(macTwo), ticketOf("52:54:00:00:00:04"), ticketOf(macNew)
 	late := NewTicket(secrets, macOne, clock.Add(-48*time.Hour))
@@ -180,13 +186,13 @@ func TestHandler(t *testing.T) {
 		"install, from a head":      {"/luna?step=install&node=node001", fromHead, "", 200, "!secret", ""},
 		"install, on a head":        {"/luna?step=install&node=node001", "127.0.0.1", "", 200, "!secret", ""},
 		"install, with token":       {"/luna?step=install&node=node001", fromNode1, nodeToken, 200, hash("a"), "node001 install.request 0"},
-		"1.2 status from the node":  {"/luna?step=install&node=node001&status=install.download", fromNode1, older, 200, "", "node001 install.download 0"},
+		"1.2 status from the node":  {"/luna?step=install&node=node001&status=install.download", fromNode1, nodeToken, 200, "", "node001 install.download 0"},
 		"1.2 status without token":  {"/luna?step=install&node=node001&status=install.success", fromNode1, "", 200, "", ""},
 		"1.2 status on a head":      {"/luna?step=install&node=node001&status=install.success", "127.0.0.1", "", 200, "", ""},
 		"1.2 status from another":   {"/luna?step=install&node=node001&status=install.success", fromNode2, other, 200, "", ""},
-		"1.2 status, bad name":      {"/luna?step=install&node=node001&status=%3Cb%3E", fromNode1, older, 200, "", ""},
+		"1.2 status, bad name":      {"/luna?step=install&node=node001&status=%3Cb%3E", fromNode1, nodeToken, 200, "", ""},
 		"plan":                      {"/plan?node=node001", fromNode1, nodeToken, 200, `"image_version":"0123456789abcdef"`, ""},
-		"plan of an old initrd":     {"/plan?node=node001", user, older, 200, `"image_version":"0123456789abcdef"`, ""},
+		"plan of an old initrd":     {"/plan?node=node001", user, older, 401, "only from a port below 1024", ""},
 		"plan without token":        {"/plan?node=node001", fromNode1, "", 401, "no boot token was sent", ""},
 		"plan for a user":           {"/plan?node=node001", user, nodeToken, 401, "only from a port below 1024", ""},
 		"plan with another's token": {"/plan?node=node001", fromNode1, other, 401, "not one of this node", ""},
@@ -196,7 +202,7 @@ func TestHandler(t *testing.T) {
 
 		"kernel":                   {"/boot/0123456789abcdef/vmlinuz", stranger, "", 200, "the kernel", ""},
 		"initrd":                   {"/boot/0123456789abcdef/initrd", stranger, "", 200, "the initrd", ""},
-		"initrd with a token":      {"/boot/0123456789abcdef/initrd/" + one, user, "", 200, nodeToken, ""},
+		"initrd with a token":      {"/boot/0123456789abcdef/initrd/" + one, user, "", 200, bootedToken, ""},
 		"initrd, old ticket":       {"/boot/0123456789abcdef/initrd/" + late, fromNode1, "", 403, "must ask DHCP again", ""},
 		"initrd, masked ticket":    {"/boot/0123456789abcdef/initrd/" + masked, fromNode1, "", 403, "must ask DHCP again", ""},
 		"initrd, unknown machine":  {"/boot/0123456789abcdef/initrd/" + new, fromNode1, "", 404, "no node has the MAC address", ""},
@@ -266,7 +272,7 @@ func TestBind(t *testing.T) {
 	if got := strings.Join(s.reports, ", "); got != "node003 boot.mac_assigned 0, node003 boot.request 0" {
 		t.Errorf("reported %s", got)
 	}
-	if archive := read(t, s.ask("GET", "/boot/"+versionA+"/initrd/"+ticketOf(macNew), fromPool, "", "")); !strings.Contains(archive, Token{NodeToken, 53, 0, 0, ""}.String(secrets)) {
+	if archive := read(t, s.ask("GET", "/boot/"+versionA+"/initrd/"+ticketOf(macNew), fromPool, "", "")); !strings.Contains(archive, Token{NodeToken, 53, 0, 0, macNew}.String(secrets)) {
 		t.Error("a machine that has just become a node, and still uses its pool address, gets no token")
 	}
 }
@@ -373,9 +379,12 @@ func TestMethods(t *testing.T) {
 // TestOverTheWire checks lengths, ranges and the plan over a real connection.
 func TestOverTheWire(t *testing.T) {
 	s := newServer(t)
-	web := httptest.NewServer(s)
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.RemoteAddr = fromNode1 + ":700" // only root could connect from there
+		s.ServeHTTP(w, r)
+	}))
 	defer web.Close()
-	token := "Bearer " + Token{CmdlineToken, 51, 0, 0, ""}.String(secrets) // valid from any port
+	token := "Bearer " + nodeToken
 	get := func(path string, header ...string) *http.Response {
 		t.Helper()
 		req, err := http.NewRequestWithContext(t.Context(), "GET", web.URL+path, nil)
@@ -383,6 +392,7 @@ func TestOverTheWire(t *testing.T) {
 			t.Fatal(err)
 		}
 		req.Header.Set("Authorization", token)
+		req.Header.Set("User-Agent", plan.InstallerMark)
 		for i := 0; i < len(header); i += 2 {
 			req.Header.Set(header[i], header[i+1])
 		}
@@ -407,12 +417,12 @@ func TestOverTheWire(t *testing.T) {
 	if resp.StatusCode != 304 {
 		t.Errorf("the hash is not the ETag: got %d", resp.StatusCode)
 	}
-	var plan Plan
-	if err := json.NewDecoder(get("/plan?node=node001").Body).Decode(&plan); err != nil {
+	var p Plan
+	if err := json.NewDecoder(get("/plan?node=node001").Body).Decode(&p); err != nil {
 		t.Fatal(err)
 	}
-	if plan.Root.SHA256 != hash("a") || plan.Version != PlanVersion || len(plan.Heads) != 3 {
-		t.Errorf("got plan %+v", plan)
+	if p.Root.SHA256 != hash("a") || p.Version != PlanVersion || len(p.Heads) != 3 {
+		t.Errorf("got plan %+v", p)
 	}
 }
 
@@ -515,6 +525,7 @@ func TestPlanUnchanged(t *testing.T) {
 		r.RemoteAddr = fromNode1 + ":700"
 		r.Header.Set("Authorization", "Bearer "+token)
 		r.Header.Set("If-None-Match", known)
+		r.Header.Set("User-Agent", plan.InstallerMark)
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, r)
 		if w.Code != want || w.Code == http.StatusNotModified && w.Body.Len() > 0 {
@@ -529,7 +540,7 @@ func TestPlanUnchanged(t *testing.T) {
 // TestTruncatedFileIsNotServed checks that a truncated kernel is refused, because firmware would boot the kernel.
 func TestTruncatedFileIsNotServed(t *testing.T) {
 	s := newServer(t)
-	path, _ := s.Files(hash("b"))
+	path, _ := s.Files.Path(hash("b"))
 	if err := os.Truncate(path, 999); err != nil {
 		t.Fatal(err)
 	}

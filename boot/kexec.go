@@ -27,7 +27,7 @@ func Refusal(s Site, n *inventory.Node) error {
 	return err
 }
 
-// runsOwnMachine reports whether the system at the address of a node can be expected on the present machine. Released clients give
+// runsOwnMachine reports whether the system at the address of a node can be expected on the present machine. Clients give
 // the token to any system that admits them.
 func runsOwnMachine(inv *inventory.Inventory, n *inventory.Node) bool {
 	if now, exists := inv.NodeByID(n.ID); !exists || now.MAC != n.MAC {
@@ -54,10 +54,6 @@ func KexecOf(s Site, n *inventory.Node) (Kexec, error) {
 	if err != nil {
 		return Kexec{}, err
 	}
-	// The command line is an argument of the program kexec, so the users of the running system could read a token in it.
-	if v, _ := s.Inventory.Version(data.Version); !v.TokenInInitrd {
-		return Kexec{}, fmt.Errorf("version %s was built with --copy-boot, or by an early release of Luna", v.ID)
-	}
 	small := data.SmallInitrd && n.OtherMACs == nil // clients select the driver of one card, which may have no link
-	return Kexec{data.Version, data.Args, small, tokenArchive(newToken(s.Inventory, n, NodeToken, n.MAC))}, nil
+	return Kexec{data.Version, data.Args, small, tokenArchive(newToken(s.Inventory, n, n.MAC))}, nil
 }

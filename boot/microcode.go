@@ -1,7 +1,6 @@
 package boot
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/microcode"
@@ -9,13 +8,10 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// installerMicrocode is a feature: the installer notices an initrd with the wrong microcode.
-const installerMicrocode = "microcode"
-
 // microcodeOf returns the CPUs whose microcode a node loads with a version. "" means all CPUs.
 func microcodeOf(inv *inventory.Inventory, n *inventory.Node, version string) string {
 	v, ok := inv.Version(version)
-	if !ok || !v.TokenInInitrd || !slices.Contains(v.Features, installerMicrocode) {
+	if !ok || !v.TokenInInitrd {
 		return ""
 	}
 	if n.Service { // the shell starts before the installer compares the CPUs

@@ -14,19 +14,17 @@ import (
 
 func TestMicrocodeInScripts(t *testing.T) {
 	for name, test := range map[string]struct {
-		mac                inventory.MAC
-		cpus, mark, option string
-		selects            bool
+		mac          inventory.MAC
+		cpus, option string
+		selects      bool
 	}{
-		"known":             {macOne, "amd", InstallerMark, "", true},
-		"new MAC address":   {macNew, "amd", InstallerMark, "", false},
-		"old report":        {"", "", InstallerMark, "", false},
-		"invalid report":    {macOne, "amd init=/bin/sh", InstallerMark, "", false},
-		"old installer":     {macOne, "amd", strings.Replace(InstallerMark, " microcode", "", 1), "", false},
-		"long command line": {macOne, "amd", InstallerMark, "x", false},
+		"known":             {macOne, "amd", "", true},
+		"new MAC address":   {macNew, "amd", "", false},
+		"old report":        {"", "", "", false},
+		"invalid report":    {macOne, "amd init=/bin/sh", "", false},
+		"long command line": {macOne, "amd", "x", false},
 	} {
 		s := newSignedServer(t)
-		s.version(versionA, func(v *inventory.ImageVersion) { v.Features = InstallerFeatures([]byte(test.mark)) })
 		n := *mustNode(t, s.inv, "node001")
 		before, _ := KexecOf(Site{Inventory: s.inv}, &n)
 		n.KernOpts = strings.Repeat(test.option, maxCmdline-grubCmdline-len(before.Args)-1)
@@ -70,7 +68,7 @@ func TestMicrocodeInInitrds(t *testing.T) {
 		for cpus, want := range map[string]bool{"": true, "amd": true, "invalid": true, "intel-06-55-04-80": false} {
 			query := script{SmallInitrd: true, Microcode: cpus}.InitrdQuery(card)
 			got := s.get("boot/"+versionA+"/initrd/"+ticketOf(macOne)+query, fromNode1)
-			if !strings.HasSuffix(got, end) || strings.Contains(got, update) != want {
+			if !strings.Contains(got, end+"\x00") || strings.Contains(got, update) != want {
 				t.Errorf("%s: got %q", query, got)
 			}
 		}

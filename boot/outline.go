@@ -2,7 +2,6 @@ package boot
 
 import (
 	"math"
-	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
@@ -35,7 +34,6 @@ func OutlineOf(inv *inventory.Inventory, n *inventory.Node) Outline {
 	s := Site{Inventory: inv, isOutline: true}
 	o := Outline{in: installation{s, n, image, anyVersion(image)}}
 	o.Plan = o.in.plan()
-	o.Plan.Setup = nil
 	if o.Plan.Disks != nil {
 		o.Plan.Disks = &plan.Disks{Sets: o.Plan.Disks.Sets} // the other fields describe orders and earlier installations
 	}
@@ -69,14 +67,11 @@ func (o Outline) Script() string {
 	return g.Chain() + "\n" + render("boot.ipxe", o.data)
 }
 
-// allFeatures are the features of the installer of this release.
-var allFeatures = strings.Fields(installerMarkRE.FindStringSubmatch(InstallerMark)[1])
-
 // anyVersion returns a version of the osimage that has all parts.
 func anyVersion(image *inventory.OSImage) *inventory.ImageVersion {
 	file := inventory.Artifact{SHA256: "any"}
 	return &inventory.ImageVersion{
-		ID: "any", Image: image.ID, Ready: true, TokenInInitrd: true, Features: allFeatures,
+		ID: "any", Image: image.ID, Ready: true, TokenInInitrd: true, Compression: inventory.CompressionZstd,
 		Root: file, Kernel: file, Initrd: file, SmallInitrd: file, CompressedRoot: file, SecureBoot: inventory.SignedBoot{Shim: file},
 	}
 }

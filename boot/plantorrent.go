@@ -3,7 +3,6 @@ package boot
 import (
 	"slices"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,10 +16,6 @@ func (in installation) torrent(g *inventory.Group) (name string, heads []string)
 	s, booted := in.site, in.site.networkOf(in.node)
 	if i.Name == inventory.BootIF || slices.Contains(i.Members, inventory.BootIF) {
 		return "", nil
-	}
-	if !slices.Contains(in.features(), plan.FeatureDiskRecord) {
-		// An older installer repeats a failed installation if this order changes. So other nodes must not affect the order.
-		in.site.topology = nil
 	}
 	for _, id := range []inventory.ID{i.Network4, i.Network6} {
 		network, ok := s.Inventory.NetworkByID(id)

@@ -17,19 +17,13 @@ import (
 func (s Site) Plan(n *inventory.Node, running string) (Plan, error) {
 	in, err := s.installation(n, running)
 	if err == nil {
-		err = in.check()
-	}
-	if err == nil {
 		err = in.path().Refusal
 	}
 	if err != nil {
 		return Plan{}, err
 	}
 	plan := in.plan()
-	plan.MAC = string(n.MAC) // not in an outline, whose digests must be those of older heads
-	if slices.Equal(in.features(), []string{InstallerBase}) {
-		plan.addOldFields()
-	}
+	plan.MAC = string(n.MAC) // not in an outline, whose digests are stored
 	return plan, nil
 }
 
@@ -55,7 +49,7 @@ func (in installation) path() bootpath.Path {
 	return bootpath.Of(in.site.Inventory, in.node, in.version)
 }
 
-// plan returns the plan for an installer with all features.
+// plan returns the plan without the files and the accounts.
 func (in installation) plan() Plan {
 	s, n, image, version := in.site, in.node, in.image, in.version
 	g, _ := s.Inventory.GroupByID(n.Group) // exists, because version returned no error
@@ -79,7 +73,6 @@ func (in installation) plan() Plan {
 		Interfaces: s.planInterfaces(n, g),
 		BMC:        s.planBMC(n, g),
 	}
-	plan.Setup = in.setupMark()
 	plan.TimeServers = s.timeServers(g)
 	plan.TorrentIF, plan.TorrentHeads = in.torrent(g)
 	work := bootpath.Work(g)
@@ -89,7 +82,7 @@ func (in installation) plan() Plan {
 	if a := version.CompressedRoot; bootpath.IsCompressed(g, version) {
 		plan.CompressedRoot = &PlanArtifact{SHA256: a.SHA256, Size: a.Size, UnpackedSize: version.UnpackedSize, Descriptor: a.Descriptor}
 	}
-	if version.SmallInitrd.SHA256 != "" && !version.NoShell {
+	if bootpath.HasSmallInitrd(version) && !version.NoShell {
 		plan.Initrd = &PlanArtifact{SHA256: version.Initrd.SHA256, Size: version.Initrd.Size, Descriptor: version.Initrd.Descriptor}
 	}
 	plan.Identity = s.identity(n)

@@ -191,9 +191,6 @@ func (s Site) kernel(n *inventory.Node, ticket string) (script, error) {
 	if err == nil {
 		err = checkProcessor(s.processor, n, image, version)
 	}
-	if err == nil && !n.Service { // the shell needs no plan
-		err = installation{s, n, image, version}.check()
-	}
 	if err != nil {
 		return data, err
 	}
@@ -280,7 +277,7 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 			return "", err
 		}
 		args = append(args, "luna.bootproto=dhcp")
-		if n.OtherMACs != nil && !s.isOutline { // an older installer would not notice another machine
+		if n.OtherMACs != nil && !s.isOutline {
 			args = append(args, "luna.mac="+string(n.MAC))
 		}
 	}
@@ -298,13 +295,6 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 		"luna.version="+version.ID)
 	args = append(args, gateway...)
 	args = append(args, s.cardArgs(n, ticket, args)...)
-	if !version.TokenInInitrd {
-		token := masked
-		if ticket != masked {
-			token = newToken(s.Inventory, n, CmdlineToken, cardOf(ticket))
-		}
-		args = append(args, "luna.token="+token)
-	}
 	args = append(args, "luna.heads="+strings.Join(heads[:min(len(heads), maxListed)], ","))
 	g, _ := s.Inventory.GroupByID(n.Group) // exists, because the node has a version
 	line := strings.Join(append(args, kernopts.Split(s.Inventory.KernelOptions(g, n))...), " ")
@@ -315,7 +305,7 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 	return line, nil
 }
 
-// cardArgs returns the kernel options with the cards that luna.mac does not name. Older installers ignore them. An outline lacks them,
+// cardArgs returns the kernel options with the cards that luna.mac does not name. An outline lacks them,
 // because they change nothing in a system that runs.
 func (s Site) cardArgs(n *inventory.Node, ticket string, before []string) (args []string) {
 	if s.isOutline {

@@ -31,8 +31,8 @@ type signedServer struct {
 func newSignedServer(t *testing.T) signedServer {
 	t.Helper()
 	s := signedServer{newServer(t), t, t.TempDir()}
-	files := s.Files
-	s.Files = func(sha string) (string, bool) {
+	files := s.Files.Path
+	s.Files.Path = func(sha string) (string, bool) {
 		if _, err := os.Stat(filepath.Join(s.dir, sha)); err == nil {
 			return filepath.Join(s.dir, sha), true
 		}

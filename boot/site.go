@@ -20,9 +20,8 @@ type Site struct {
 	// At is the network from which the request came. Zero: the network of the node's boot interface.
 	At netip.Prefix
 
-	unprivileged bool   // an installer has sent the request from a port that every user can use
-	processor    string // the architecture of the machine, or "": see processors
-	isOutline    bool   // the result is for [OutlineOf]
+	processor string // the architecture of the machine, or "": see processors
+	isOutline bool   // the result is for [OutlineOf]
 
 	topology *topology.Map // nil: the order of the heads in a plan ignores racks and images
 }

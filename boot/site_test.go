@@ -55,6 +55,7 @@ func fixtureObjects() []any {
 		return &inventory.ImageVersion{
 			ID: id, Image: image, Created: created, KernVer: "6.1.0-1-amd64", UnpackedSize: 5000,
 			Root: artifact("a"), Kernel: artifact("b"), Initrd: artifact("c"), Holders: holders, Ready: len(holders) > 1, TokenInInitrd: true,
+			Compression: inventory.CompressionZstd,
 		}
 	}
 	head := func(id inventory.ID, name string, a4, a6 string) *inventory.Head {

@@ -37,8 +37,8 @@ func TestSmallInitrd(t *testing.T) {
 	content := smallInitrd(t)
 	file := filepath.Join(t.TempDir(), "small")
 	writeFile(t, file, content)
-	files := s.Files
-	s.Files = func(sha string) (string, bool) {
+	files := s.Files.Path
+	s.Files.Path = func(sha string) (string, bool) {
 		if sha == hash("e") {
 			return file, true
 		}
@@ -60,7 +60,7 @@ func TestSmallInitrd(t *testing.T) {
 	} {
 		resp := s.ask("GET", initrd+card, fromNode1, "", "")
 		body := read(t, resp)
-		if !strings.Contains(body, want) || !strings.Contains(body, nodeToken) || resp.ContentLength != int64(len(body)) {
+		if !strings.Contains(body, want) || !strings.Contains(body, bootedToken) || resp.ContentLength != int64(len(body)) {
 			t.Errorf("%s: got %d bytes of %d, want the token and '%s':\n%s", card, len(body), resp.ContentLength, want, body)
 		}
 	}

@@ -21,7 +21,7 @@ import (
 //
 // A token consists of a version (1 byte), the kind (1), the node's ID (8), the number of finished installations (8),
 // the machine (8), the card (6) and an HMAC-SHA256 with the cluster's boot key (32), in base64url. Empty values at the end
-// are left out: heads before inventory.FormatMachines know only the shortest form, so their clusters use neither value.
+// are left out.
 const (
 	tokenVersion = 2
 	tokenHeader  = 1 + 1 + 8 + 8
@@ -36,13 +36,9 @@ type TokenKind byte
 const (
 	// NodeToken is in a file of the initrd. It is valid only if the request comes from a port below 1024, which only
 	// root can use.
-	NodeToken TokenKind = iota + 1
-	// CmdlineToken is in the kernel command line, for an initrd that was copied from the osimage: see
-	// ImageVersion.TokenInInitrd. Every user of the node can read the command line, but the token has expired before
-	// users can log in.
-	CmdlineToken
+	NodeToken TokenKind = 1
 	// HeadToken is for heads that fetch artifacts from each other.
-	HeadToken
+	HeadToken TokenKind = 3
 )
 
 // Token is the content of a boot token.
@@ -109,30 +105,23 @@ func (t Token) finish(r Report) Report {
 }
 
 // newToken returns a token for the current boot of the node. booted is the card from which the machine boots.
-func newToken(inv *inventory.Inventory, n *inventory.Node, kind TokenKind, booted inventory.MAC) string {
+func newToken(inv *inventory.Inventory, n *inventory.Node, booted inventory.MAC) string {
 	c, ok := inv.Cluster()
 	if !ok {
 		return masked
 	}
 	s := inv.StoredStatus(n.ID)
-	t := Token{Kind: kind, Node: n.ID, Boots: s.FinishedBoots, Machine: s.Machine}
-	if inv.Format() >= inventory.FormatMachines { // older heads would refuse the longer token
-		t.Card = booted
-	}
-	return t.String(c.Secrets)
+	return Token{Kind: NodeToken, Node: n.ID, Boots: s.FinishedBoots, Machine: s.Machine, Card: booted}.String(c.Secrets)
 }
 
-// TokenFile is the path of the token in the initrd.
-const TokenFile = plan.TokenFile
-
-// tokenArchive returns a cpio archive with the token in TokenFile, readable only by root. An initrd can consist of
+// tokenArchive returns a cpio archive with the token in plan.TokenFile, readable only by root. An initrd can consist of
 // several archives; the kernel unpacks them in order (Documentation/driver-api/early-userspace/buffer-format.rst).
 func tokenArchive(token string) []byte {
 	const align = 512
 	var b bytes.Buffer
 	w := cpio.NewWriter(&b)
 	// Errors are impossible: the archive is in memory, and the header has the size of the content.
-	_ = w.WriteHeader(&cpio.Header{Name: TokenFile[1:], Mode: cpio.TypeReg | 0o600, Links: 1, Size: int64(len(token))})
+	_ = w.WriteHeader(&cpio.Header{Name: plan.TokenFile[1:], Mode: cpio.TypeReg | 0o600, Links: 1, Size: int64(len(token))})
 	_, _ = w.Write([]byte(token))
 	_ = w.Close()
 	return append(b.Bytes(), make([]byte, (align-b.Len()%align)%align)...)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -137,7 +138,7 @@ func TestTokenArchive(t *testing.T) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("cpio: %v: %s", err, out)
 	}
-	path := filepath.Join(dir, TokenFile)
+	path := filepath.Join(dir, plan.TokenFile)
 	content, err := os.ReadFile(path)
 	if err != nil || string(content) != "T0KEN" {
 		t.Errorf("the file has %q, %v", content, err)
@@ -155,7 +156,7 @@ func TestTokenOfAMachine(t *testing.T) {
 		tx.Put(&inventory.Status{Node: 51, Machine: present})
 		s.inv = tx.Commit(s.inv.Index + 1)
 		n, _ := s.inv.NodeByID(51)
-		if got, want := newToken(s.inv, n, NodeToken, macOne), (Token{NodeToken, 51, 0, present, ""}).String(secrets); got != want {
+		if got, want := newToken(s.inv, n, macOne), (Token{NodeToken, 51, 0, present, macOne}).String(secrets); got != want {
 			t.Errorf("machine %d gets the token %s, want %s", present, got, want)
 		}
 		for _, machine := range []uint64{0, 7, 9} {

@@ -188,7 +188,6 @@ const localBoot = `{"nodes": {"node001": {"localboot": true}}}`
 var scenes = []scene{
 	{rule: "disks-kept", state: nodestate.Failed, reports: refusedDisks("the kept /data is ext4, but the layout has xfs. The node would lose its own kept /data. To permit this: luna node reinstall node001 --erase-kept=/data")},
 	{rule: "disks-not-permitted", state: nodestate.Failed, reports: refusedDisks("2 disks match for /, but the count is 1. To permit this: luna node reinstall node001 --wipe")},
-	{rule: "disks-old-advice", state: nodestate.Failed, reports: refusedDisks(otherOwner + toAdopt + ". To permit this: luna node reinstall node001 --wipe --erase-kept=/data")},
 	{rule: "disks-of-another-node", state: nodestate.Failed, reports: refusedDisks(otherOwner + toAdopt + ". To permit this: luna node reinstall node001 --wipe --erase-others")},
 	{
 		rule: "disks-other-card", state: nodestate.Failed, document: `{"nodes": {"node001": {"other_macs": ["52:54:00:00:01:01"]}}}`,
@@ -405,7 +404,7 @@ func TestEachRuleHasItsOwnHeading(t *testing.T) {
 }
 
 // testedApart lists the rules with a test of their own, here or in agent/status.
-var testedApart = []string{"failed-redeployment", "failed-change", "disks-without-tools", "other-architecture", "installer-too-old", "image-not-replicated", "not-promoted", "address-retired", "earlier-machine", "exchanged-machines", "slow-download", "booting", "network-silent", "disk-skipped", "restarts-from-disk"}
+var testedApart = []string{"failed-redeployment", "failed-change", "disks-without-tools", "other-architecture", "image-not-replicated", "not-promoted", "address-retired", "earlier-machine", "exchanged-machines", "slow-download", "booting", "network-silent", "disk-skipped", "restarts-from-disk"}
 
 func writeFinding(b *strings.Builder, f api.Finding) {
 	fmt.Fprintf(b, "== %s (%s) %v %v\n%s\n%s\n", f.Rule, f.State, f.Nodes, f.Machines, f.Problem, f.Cause)

@@ -36,17 +36,6 @@ var diskRules = []rule{
 		},
 	},
 	{
-		name: "disks-old-advice", fields: diskFields + " mac", node: hasWideAdvice, apart: true,
-		heading: "a preserved file system blocks an old installer",
-		cause:   "the installer has found a preserved file system in its way: {reason}",
-		remedies: remedies{
-			try("luna osimage build {image}", "get an installer that advises wiping only what is necessary", ofImage),
-			try("lpower {nodes} reset", "start the new installer", restarts, needsBMC),
-			try(adopt, "keep the system and all its data, if all disks come from one earlier node"),
-			try("luna node reinstall {nodes} {options}", "follow the advice of the old installer", reinstalls),
-		},
-	},
-	{
 		name: "disks-of-another-node", fields: diskFields + " mac", node: hasOtherOwner, apart: true,
 		heading: "the disks belong to another node",
 		cause:   "Luna has installed the disks for a deleted node, another node or an earlier cluster: {reason}",
@@ -132,22 +121,8 @@ func lacksFirstCard(n *node) *match {
 	return because().with("mac", card).with("first", string(n.MAC))
 }
 
-// refusalOf returns the last line of the message of a node. A head of an earlier release may have stored the message.
-func refusalOf(n *node) string {
-	return released.WarnOfWideAdvice(inventory.LastLine(n.status.Message))
-}
-
-// hasWideAdvice matches a refusal whose advice may erase more than its cause.
-func hasWideAdvice(n *node) *match {
-	m := refusesDisks("--erase-kept")(n)
-	if m == nil || !strings.Contains(refusalOf(n), released.WideAdvice) {
-		return nil
-	}
-	if !strings.Contains(refusalOf(n), released.ToAdopt) {
-		m.useless = adopt
-	}
-	return m
-}
+// refusalOf returns the last line of the message of a node.
+func refusalOf(n *node) string { return inventory.LastLine(n.status.Message) }
 
 // hasOtherOwner matches a refusal of disks that the node can adopt.
 func hasOtherOwner(n *node) *match {

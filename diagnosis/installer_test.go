@@ -10,19 +10,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-func TestInstallerTooOld(t *testing.T) {
-	c := newCluster(t)
-	packed, _ := c.View().Version("0123456789abcdef")
-	old := *packed
-	old.Features = []string{boot.InstallerBase}
-	c.do(t, time.Hour, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: old})
-	c.change(t, time.Hour, `{"networks": {"cluster": {"mtu": 9000}}}`)
-	f := ruleFor(t, "installer-too-old", c.explain(nodestate.NodeState{State: nodestate.New}))
-	if got := f.Remedies[0].Command; got != "luna osimage build compute" {
-		t.Errorf("remedy %q", got)
-	}
-}
-
 func TestOtherArchitecture(t *testing.T) {
 	c := newCluster(t)
 	message := boot.MessageOtherProcessor + " arm64, but version 0123456789abcdef of osimage 'compute' is for amd64: move node"
@@ -37,7 +24,7 @@ func TestDisksWithoutTools(t *testing.T) {
 	c := newCluster(t)
 	packed, _ := c.View().Version("0123456789abcdef")
 	v := *packed
-	v.Features, v.DiskTools = boot.InstallerFeatures([]byte(boot.InstallerMark)), []string{"mkswap"}
+	v.DiskTools = []string{"mkswap"}
 	c.do(t, time.Hour, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v})
 	c.change(t, time.Hour, `{"groups": {"compute": {"root": "disk"}}}`)
 	f := ruleFor(t, "disks-without-tools", c.explain(nodestate.NodeState{State: nodestate.New}))

@@ -39,7 +39,7 @@ the boot erases.
 		{"Netboot entries", netbootRules},
 		{"Settings that stop each boot", settingRules},
 		{"Power failures", outageRules},
-		{"Images from an older release", installerRules},
+		{"Images for another architecture", installerRules},
 		{"Secure Boot", secureBootRules},
 		{"Disk layouts", diskRules},
 		{"Messages of the operating system", startRules},

@@ -1,7 +1,6 @@
 package installer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,13 +13,9 @@ import (
 
 // This file compares the cards of the machine with those of the node.
 
-// nodeCard returns the MAC address that identifies the machine of the node, or "". The plan is newer than the kernel command line,
-// but heads up to release 2.1.0 name the card only there.
-func (in *installation) nodeCard() string { return cmp.Or(in.plan.MAC, in.cfg.Boot.MAC.String()) }
-
 // lacksNodeCard reports whether the node has a MAC address that neither the firmware nor the kernel has seen in this machine.
 func (in *installation) lacksNodeCard() bool {
-	card := in.nodeCard()
+	card := in.plan.MAC
 	hasBootedFromIt := card == in.cfg.Boot.BootMAC.String()
 	return card != "" && !hasBootedFromIt && !in.host.HasCard(card)
 }
@@ -42,7 +37,7 @@ func (in *installation) checkMachine(ctx context.Context) error {
 	if cards := in.host.Cards(); cards != nil {
 		lack = released.OtherCard + cards[0].MAC + " of other_macs, but not"
 	}
-	return fmt.Errorf("%s the mac %s of the node, so its disks stay unchanged: luna why %s", lack, in.nodeCard(), in.plan.Node)
+	return fmt.Errorf("%s the mac %s of the node, so its disks stay unchanged: luna why %s", lack, in.plan.MAC, in.plan.Node)
 }
 
 // systemNetwork returns the plan for the installed system, and the card that is BOOTIF there. This is the boot interface, unless the

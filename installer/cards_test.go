@@ -73,13 +73,13 @@ func TestCardOfBootIF(t *testing.T) {
 	}
 }
 
-// These plans have no MAC address, like those of release 2.1.0.
 func TestOnlyTheMachineWritesToDisks(t *testing.T) {
 	for name, p := range map[string]plan.Plan{
 		"declared disks": {RootType: plan.RootTmpfs, Disks: &plan.Disks{}},
 		"partscript":     {RootType: plan.RootScript, PartScript: "mkfs /dev/sda"},
 		"prescript":      {RootType: plan.RootTmpfs, PreScript: "wipefs -a /dev/sda"},
 	} {
+		p.MAC = firstCard.MAC
 		if err := installationOn(p, secondCard).checkMachine(t.Context()); err == nil || !strings.Contains(err.Error(), released.OtherCard+secondCard.MAC) {
 			t.Errorf("%s without the first card: %v", name, err)
 		}
@@ -87,7 +87,7 @@ func TestOnlyTheMachineWritesToDisks(t *testing.T) {
 			t.Errorf("%s with both cards: %v", name, err)
 		}
 	}
-	if err := installationOn(plan.Plan{RootType: plan.RootTmpfs, PartScript: "for older installers"}, secondCard).checkMachine(t.Context()); err != nil {
+	if err := installationOn(plan.Plan{RootType: plan.RootTmpfs, PartScript: "does not run", MAC: firstCard.MAC}, secondCard).checkMachine(t.Context()); err != nil {
 		t.Errorf("diskless without the first card: %v", err)
 	}
 }

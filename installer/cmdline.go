@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/microcode"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/kernopts"
 )
 
@@ -40,8 +39,7 @@ type Boot struct {
 	HTTPS bool
 	// Version is the version of the osimage with the running kernel (luna.version).
 	Version string
-	// Token authenticates the node during this boot. An initrd built by Luna has the token in TokenFile. For
-	// the image's own initrd the token is on the command line (luna.token).
+	// Token authenticates the node during this boot. It comes from plan.TokenFile, because all users can read the command line.
 	Token string
 	// Service opens a shell before the installation (luna.service=1).
 	Service bool
@@ -52,9 +50,6 @@ type Boot struct {
 	// Options are the kernel options of the osimage: the command line without the parameters of Luna.
 	Options string
 }
-
-// TokenFile is the path of the boot token in the initrd.
-const TokenFile = plan.TokenFile
 
 // ParseCmdline parses the content of /proc/cmdline. If a parameter occurs twice, the last value is used, as in
 // the kernel.
@@ -70,7 +65,6 @@ func ParseCmdline(line string) (Boot, error) {
 	b := Boot{
 		Node:     args["luna.node"],
 		Hostname: args["luna.hostname"],
-		Token:    args["luna.token"],
 		Version:  args["luna.version"],
 		HTTPS:    strings.HasPrefix(args["luna.url"], "https://"),
 		Service:  args["luna.service"] == "1",

@@ -24,7 +24,7 @@ func TestParseCmdline(t *testing.T) {
 				"luna.heads=10.141.255.254:7050,[fd00::1]:7050 console=ttyS0 quiet\n",
 			want: Boot{
 				Node: "node001", Hostname: "node001.cluster", MAC: mac, Address: netip.MustParsePrefix("10.141.0.1/16"), Gateway: netip.MustParseAddr("10.141.0.250"),
-				Heads: []string{"10.141.255.254:7050", "[fd00::1]:7050"}, Version: "0123456789abcdef", Token: "T", Console: "/dev/console", Options: "console=ttyS0 quiet",
+				Heads: []string{"10.141.255.254:7050", "[fd00::1]:7050"}, Version: "0123456789abcdef", Console: "/dev/console", Options: "console=ttyS0 quiet",
 			},
 		},
 		{

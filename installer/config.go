@@ -47,11 +47,6 @@ type Config struct {
 	Console io.Writer
 	// Logger receives the progress. Default: no logging.
 	Logger *slog.Logger
-
-	// Simulated and Small are older names for the environments Simulation and SmallInitrd.
-	//
-	// Deprecated: set Environment.
-	Simulated, Small bool
 }
 
 // withDefaults returns the configuration with all defaults.
@@ -68,11 +63,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	if c.Simulated {
-		c.Environment = Simulation
-	} else if c.Small {
-		c.Environment = SmallInitrd
 	}
 	return c
 }

@@ -206,6 +206,7 @@ func (h *heads) do(ctx context.Context, head string, r request) (body []byte, ta
 	if err != nil {
 		return nil, "", err
 	}
+	req.Header.Set("User-Agent", plan.InstallerMark)
 	if r.tag != "" {
 		req.Header.Set("If-None-Match", r.tag)
 	}

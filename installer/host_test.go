@@ -257,12 +257,3 @@ func TestDevicesSettle(t *testing.T) {
 		t.Errorf("the order is %s", calls)
 	}
 }
-
-// The fields Simulated and Small select the same environments as before.
-func TestOlderNamesOfEnvironments(t *testing.T) {
-	for want, cfg := range map[Environment]Config{CompleteInitrd: {}, SmallInitrd: {Small: true}, Simulation: {Simulated: true}} {
-		if got := cfg.withDefaults().Environment; got != want {
-			t.Errorf("%+v selects %d, want %d", cfg, got, want)
-		}
-	}
-}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/internal/image/artifact"
+	"github.com/clustervision/luna/smallinitrd"
 )
 
 // initrdTimeout limits the download of the complete initrd. The next attempt gets a new plan with the current heads.
@@ -46,7 +47,7 @@ func (in *Installer) installCompleteInitrd(ctx context.Context) error {
 	return nil
 }
 
-// unpackInitrd downloads the complete initrd, and unpacks it with the boot token to a new tmpfs on the target.
+// unpackInitrd downloads the complete initrd, and unpacks it with this program and the boot token to a new tmpfs on the target.
 func (in *Installer) unpackInitrd(ctx context.Context) error {
 	workDir := filepath.Join(host.WorkDir, "initrd")
 	if err := errors.Join(in.host.MountTmpfs("size=90%"), os.MkdirAll(workDir, 0o700)); err != nil {
@@ -64,6 +65,9 @@ func (in *Installer) unpackInitrd(ctx context.Context) error {
 	}
 	if err := d.Wait(ctx); err != nil {
 		return err
+	}
+	if err := smallinitrd.CopyInstaller(in.target.Path); err != nil {
+		return fmt.Errorf("copy the installer into the initrd: %w", err)
 	}
 	if err := in.host.CheckStart(ctx, "/init"); err != nil {
 		return fmt.Errorf("cannot start the complete initrd of osimage '%s': %w", in.plan.OSImage, err)

@@ -56,7 +56,7 @@ func torrentSite(torrentIF, other string) (*inventory.Inventory, *inventory.Node
 	tx.Put(&inventory.OSImage{ID: 5, Name: "o"})
 	v := &inventory.ImageVersion{
 		ID: "v1", Image: 5, Ready: true, TokenInInitrd: true, NoShell: other == "no dracut",
-		SmallInitrd: inventory.Artifact{SHA256: "ab"}, Features: boot.InstallerFeatures([]byte(plan.InstallerMark)),
+		SmallInitrd: inventory.Artifact{SHA256: "ab"}, Compression: inventory.CompressionGzip,
 	}
 	g := &inventory.Group{ID: 6, Name: "g", OSImage: 5, GroupSettings: inventory.GroupSettings{Root: new(plan.RootTmpfs)}}
 	n := &inventory.Node{ID: 7, Name: "n1", Group: 6, Interfaces: map[inventory.ID]inventory.Addresses{}}

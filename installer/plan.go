@@ -8,17 +8,14 @@ import (
 	"github.com/clustervision/luna/internal/install/plan"
 )
 
-// Features is a line with the parts of the plan that this installer supports. Heads find the line in the file of the program.
-const Features = plan.InstallerMark
-
-// parsePlan parses a plan. Unknown fields are ignored, because heads refuse a plan that needs more than [Features].
+// parsePlan parses a plan.
 func parsePlan(data []byte, node string) (plan.Plan, error) {
 	var p plan.Plan
 	if err := json.Unmarshal(data, &p); err != nil {
 		return p, fmt.Errorf("the plan of %d bytes is damaged: %w", len(data), err)
 	}
 	if p.Version != plan.Version {
-		return p, fmt.Errorf("the plan has version %d, but this luna-install supports version %d: build the image again to update its initrd", p.Version, plan.Version)
+		return p, fmt.Errorf("the plan has version %d, but this luna-install supports version %d: restart the node", p.Version, plan.Version)
 	}
 	if p.RootType == plan.RootDisk && p.Disks == nil {
 		return p, errors.New("the plan has the root on disk, but no disk layout")

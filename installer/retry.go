@@ -216,6 +216,6 @@ func sameWork(p, q plan.Plan) bool {
 	p.TorrentHeads = slices.Sorted(slices.Values(p.TorrentHeads))
 	q.TorrentHeads = slices.Sorted(slices.Values(q.TorrentHeads))
 	p.Microcode = q.Microcode // changes with the report of a failure
-	p.MAC = q.MAC             // older heads leave it out, and a new address ends the token
+	p.MAC = q.MAC             // a new address ends the token
 	return reflect.DeepEqual(p, q)
 }

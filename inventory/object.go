@@ -191,6 +191,12 @@ type ImageVersion struct {
 	HasRun bool `json:"has_run,omitempty" since:"10"`
 }
 
+// The values of ImageVersion.Compression.
+const (
+	CompressionZstd = "zstd"
+	CompressionGzip = "gzip"
+)
+
 // ImageLineage relates a version to the other versions of its osimage. It is empty for versions from before format 9.
 type ImageLineage struct {
 	// Serial is the place in the order of packs. The state machine sets Serial and PackedBy.

@@ -52,7 +52,7 @@
 # Directory or list of directories with the iPXE loaders. Default: the directories of Debian and the RHEL family.
 #ipxe-dir: [/usr/lib/ipxe, /usr/share/ipxe, /boot]
 
-# Path of the installer, which is added to the initrd of images.
+# Path of the installer, which the head appends to the initrd of each booting node.
 #installer: /usr/lib/luna/luna-install
 
 # Log level: debug, info, warn or error. Log format: text or json.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -31,7 +30,6 @@ const (
 type Spec struct {
 	Tree          string // the tree of the image, which is not changed
 	KernelVersion string
-	Installer     string // the static binary luna-install
 	CA            string // PEM certificates that luna-install trusts, in addition to the authorities in the image
 	Zstd          bool   // the kernel can decompress an initrd with zstd
 	// OmitDrivers are regular expressions for kernel modules that the initrd must not load.
@@ -75,7 +73,7 @@ var plainDrivers = []string{
 	"virtio_pci", "virtio_mmio", "virtio_net", "virtio_rng", "vmxnet3", "hv_netvsc", "pci_hyperv", "xen_netfront",
 }
 
-// BuildPlain writes an initrd with luna-install and the drivers of all network cards to w. The initrd replaces the complete
+// BuildPlain writes an initrd with the drivers of all network cards to w. The initrd replaces the complete
 // initrd of an image without dracut. The same specification results in the same bytes.
 func BuildPlain(spec Spec, w io.Writer) error {
 	b, err := newBuilder(spec)
@@ -251,12 +249,7 @@ func (b *builder) needsPHY(modules []string) bool {
 
 // base returns the archive for all nodes.
 func (b *builder) base() (*archive, error) {
-	installer, err := os.ReadFile(b.Installer)
-	if err != nil {
-		return nil, err
-	}
 	a := newArchive()
-	a.add(installerPath[1:], cpio.TypeReg|0o755, installer)
 	for _, link := range []string{"init", "sbin/modprobe", "usr/sbin/modprobe"} {
 		a.add(link, cpio.TypeSymlink|0o777, []byte(installerPath))
 	}

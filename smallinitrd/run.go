@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	installerPath = "/usr/bin/luna-install"
-	newRoot       = "/sysroot"
+	newRoot = "/sysroot"
 	// maxInstallers is the number of installers that may crash until the machine restarts. After the restart, the heads send
 	// the complete initrd.
 	maxInstallers = 3

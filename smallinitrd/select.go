@@ -13,31 +13,12 @@ import (
 	"github.com/clustervision/luna/internal/install/microcode"
 )
 
-// ErrUnknownCard is wrapped by the error of [Open] for a network card without a driver in the small initrd.
+// ErrUnknownCard is wrapped by the error of [Parts] for a network card without a driver in the small initrd.
 var ErrUnknownCard = errors.New("the small initrd has no driver for the network card")
 
-// Initrd is the small initrd for one network card.
-type Initrd struct {
-	io.Reader
-	io.Closer
-	Size int64
-}
-
-// Open returns the parts of a small initrd for a network card. file was written by [Build] and is closed by the result.
-// busID is the value of the iPXE setting busid: the type of the bus, the vendor and the device, in hex digits with colons.
-// busID can also be a list of such values with commas, if the card that boots is one of several.
-func Open(file *os.File, busID string) (*Initrd, error) { return OpenFor(file, busID, "") }
-
-// OpenFor is like [Open], but the initrd has only the microcode for the CPUs of a hardware report. "" means all CPUs.
-func OpenFor(file *os.File, busID, cpus string) (*Initrd, error) {
-	parts, err := Parts(file, busID, cpus)
-	if err != nil {
-		return nil, err
-	}
-	return &Initrd{Reader: parts.Reader(file), Closer: file, Size: parts.Size()}, nil
-}
-
-// Parts returns the parts of the file that make the result of [OpenFor].
+// Parts returns the parts of a small initrd for a network card, with the microcode for the CPUs of a hardware report, or for all if cpus
+// is "". file was written by [Build]. busID is the value of the iPXE setting busid: the type of the bus, the vendor and the device, in hex
+// digits with colons. busID can also be a list of such values with commas, if the card that boots is one of several.
 func Parts(file *os.File, busID, cpus string) (excerpt.Parts, error) {
 	info, err := file.Stat()
 	if err != nil {

@@ -94,7 +94,7 @@ func testModules() map[string][]string {
 func testTree(t *testing.T, l layout, modules map[string][]string, files map[string]string) Spec {
 	t.Helper()
 	tree, dir := t.TempDir(), l.lib+"/modules/"+l.version+"/"
-	all := map[string]string{l.kernel: "kernel", "etc/ssl/certs/ca-certificates.crt": "authorities", "luna-install": "installer"}
+	all := map[string]string{l.kernel: "kernel", "etc/ssl/certs/ca-certificates.crt": "authorities"}
 	paths := map[string]string{} // by name
 	for _, file := range slices.Sorted(maps.Keys(modules)) {
 		all[dir+file+l.module] = compressed(t, l.module, imagetest.KernelModule(t, modules[file]...))
@@ -127,7 +127,7 @@ func testTree(t *testing.T, l layout, modules map[string][]string, files map[str
 	}
 	maps.Copy(all, files)
 	imagetest.Write(t, tree, all)
-	return Spec{Tree: tree, KernelVersion: l.version, Installer: filepath.Join(tree, "luna-install"), CA: "ca"}
+	return Spec{Tree: tree, KernelVersion: l.version, CA: "ca"}
 }
 
 // build returns the result of a builder, and checks that a second build has the same result.
@@ -149,15 +149,15 @@ func forNode(t *testing.T, small []byte, busID string) []byte {
 	f, err := os.Open(path)
 	must(t, err)
 	defer f.Close()
-	parts, err := Open(f, busID)
+	parts, err := Parts(f, busID, "")
 	if errors.Is(err, ErrUnknownCard) {
 		return nil
 	}
 	must(t, err)
-	content, err := io.ReadAll(parts)
+	content, err := io.ReadAll(parts.Reader(f))
 	must(t, err)
-	if int64(len(content)) != parts.Size {
-		t.Errorf("card '%s': %d bytes, but Size is %d", busID, len(content), parts.Size)
+	if int64(len(content)) != parts.Size() {
+		t.Errorf("card '%s': %d bytes, but Size is %d", busID, len(content), parts.Size())
 	}
 	return content
 }
@@ -238,7 +238,7 @@ func TestSmallInitrd(t *testing.T) {
 		})
 		want := []string{
 			"etc/initrd-release", "etc/luna/ca.pem", "etc/ssl/certs/ca-certificates.crt", "init", moduleDir + "/e1000e.json", moduleDir + "/e1000e.ko",
-			"sbin/modprobe", "usr/bin/luna-install", "usr/sbin/modprobe",
+			"sbin/modprobe", "usr/sbin/modprobe",
 		}
 		if diff := cmp.Diff(want, list(t, unpack(t, forNode(t, small, e1000eCard)))); diff != "" {
 			t.Errorf("files (-want +got):\n%s", diff)
@@ -327,8 +327,8 @@ func TestMicrocode(t *testing.T) {
 		if amd, _ := earlyFile(t, tt.content, amdFile); intel != tt.intel || amd != tt.amd || offset%16 != 0 {
 			t.Errorf("%s: got '%s' at %d and '%s', want '%s' and '%s'", name, intel, offset, amd, tt.intel, tt.amd)
 		}
-		if got := read(t, unpack(t, tt.content), installerPath); got != "installer" {
-			t.Errorf("%s: the installer is '%s'", name, got)
+		if got := read(t, unpack(t, tt.content), "etc/luna/ca.pem"); got != "ca" {
+			t.Errorf("%s: the authority is '%s'", name, got)
 		}
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -35,7 +35,7 @@ type importSite struct {
 // TestImportImage follows an osimage from a registry to a head, and after the loss of this head to another head.
 func TestImportImage(t *testing.T) {
 	installer := filepath.Join(t.TempDir(), "installer") // compressing the real one would take most of the time
-	must(t, os.WriteFile(installer, []byte(boot.InstallerMark), 0o755))
+	must(t, os.WriteFile(installer, []byte(plan.InstallerMark), 0o755))
 	t.Setenv("LUNA_INSTALLER", installer)
 	s := importSite{Site: newMesh(t, "oci", 3)}
 	dir, h1 := s.Lab.Dir(), s.Heads[0]

@@ -22,6 +22,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/consensus"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -45,13 +46,13 @@ func (h *Head) View() *inventory.Inventory {
 	return inventory.Empty()
 }
 
-// BootToken returns a boot token of the node in the form of an older initrd. For "" BootToken returns the
+// BootToken returns a boot token of the node, for [kit.AsInstaller]. For "" BootToken returns the
 // token of heads for artifacts.
 func (h *Head) BootToken(node string) string {
 	inv := h.View()
 	c, _ := inv.Cluster()
 	if n, ok := inv.Node(node); ok {
-		t := boot.Token{Kind: boot.CmdlineToken, Node: n.ID, Machine: inv.StoredStatus(n.ID).Machine}
+		t := boot.Token{Kind: boot.NodeToken, Node: n.ID, Machine: inv.StoredStatus(n.ID).Machine}
 		if s, ok := inv.Status(n.ID); ok {
 			t.Boots = s.FinishedBoots
 		}
@@ -76,6 +77,10 @@ func Start(tb testing.TB, name string, as ...func(*config.Config)) *Head {
 	c.Name, c.DataDir, c.Socket = name, filepath.Join(dir, "data"), filepath.Join(dir, "sock")
 	c.Bind, c.TFTPPort, c.DHCPPort, c.DNSPort = address(tb), -1, -1, -1
 	c.Version, c.Timing, c.Logger = "test", consensus.TestTiming(), Logger(tb).With("head", name)
+	c.Installer = filepath.Join(dir, "luna-install")
+	if err := os.WriteFile(c.Installer, []byte(plan.InstallerMark), 0o755); err != nil {
+		tb.Fatal(err)
+	}
 	for _, change := range as {
 		change(&c)
 	}

@@ -8,26 +8,10 @@ import (
 	"os"
 	"runtime"
 
-	"github.com/clustervision/luna/internal/image/imagecheck"
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/image/sandbox"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 )
-
-// installerFor returns the path of luna-install for an architecture: the configured installer, or the file beside it with the
-// architecture as suffix.
-func installerFor(configured, arch string) (string, error) {
-	own := imagecheck.ArchitectureOf(configured)
-	if arch == "" || own == "" || own == arch {
-		return configured, nil
-	}
-	other := configured + "-" + arch
-	if imagecheck.ArchitectureOf(other) != arch {
-		return "", fmt.Errorf("the image is for %[1]s, but the installer %[2]s is for %[3]s, and %[4]s is missing or is not a program for %[1]s. "+
-			"The package luna has installers for amd64 and arm64. To build the installer: CGO_ENABLED=0 GOARCH=%[1]s go build -o %[4]s ./cmd/luna-install", arch, configured, own, other)
-	}
-	return other, nil
-}
 
 // withoutDracut returns a warning if the pack cannot use dracut, or "".
 func (p *packer) withoutDracut(ctx context.Context) (warning string, err error) {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -19,13 +19,13 @@ func TestPackOtherArchitecture(t *testing.T) {
 	p := packerWithoutDracut(t, programFor(elf.EM_X86_64), imagetest.KernelModule(t))
 	imagetest.Must(t, os.WriteFile(p.kernel.Image, []byte(programFor(elf.EM_AARCH64)), 0o644))
 	other := p.mesh.Config.Installer + "-arm64"
-	if _, err := p.pack(t.Context()); err == nil || !strings.Contains(err.Error(), other+" is missing") {
+	if _, err := p.pack(t.Context()); err == nil || !strings.Contains(err.Error(), other+": no such file") {
 		t.Errorf("without the installer: %v", err)
 	}
-	imagetest.Must(t, os.WriteFile(other, []byte(programFor(elf.EM_AARCH64)+boot.InstallerMark), 0o755))
+	imagetest.Must(t, os.WriteFile(other, []byte(programFor(elf.EM_AARCH64)+plan.InstallerMark), 0o755))
 	v, err := p.pack(t.Context())
-	if err != nil || v.Arch != "arm64" || p.installer != other {
-		t.Errorf("got the architecture %q with the installer %s: %v", v.Arch, p.installer, err)
+	if err != nil || v.Arch != "arm64" {
+		t.Errorf("got the architecture %q: %v", v.Arch, err)
 	}
 	p.oldBoot = &inventory.ImageVersion{ID: "1", Arch: "amd64"}
 	if _, err := p.pack(t.Context()); err == nil || !strings.Contains(err.Error(), "version 1 is for amd64, but the image is for arm64") {

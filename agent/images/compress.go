@@ -52,9 +52,6 @@ func wantsCompressed(inv *inventory.Inventory, o *inventory.OSImage) bool {
 
 // cannotMount returns why the initrds of a version cannot mount a compressed root, with the remedy, or "".
 func (p *packer) cannotMount(v *inventory.ImageVersion) string {
-	if !slices.Contains(v.Features, plan.FeatureCompressedRoot) {
-		return "the installer in its initrd is too old: build again without --image and --copy-boot"
-	}
 	kernel, err := kmod.Open(kmod.Tree{Dir: p.osimage.Path}, v.KernVer)
 	if err != nil {
 		return err.Error()

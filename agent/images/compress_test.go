@@ -105,12 +105,6 @@ func TestCompressorOfKernel(t *testing.T) {
 
 func TestCannotCompress(t *testing.T) {
 	for want, change := range map[string]func(*packer){
-		"is too old": func(p *packer) {
-			old, err := p.pack(t.Context())
-			imagetest.Must(t, err)
-			old.Features = nil
-			p.oldBoot = &old
-		},
 		"has no module loop": func(p *packer) {
 			imagetest.Write(t, p.osimage.Path, map[string]string{"lib/modules/1/modules.builtin": ""})
 		},

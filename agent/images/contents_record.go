@@ -30,18 +30,6 @@ func checkComment(osimage, comment string) error {
 	return nil
 }
 
-// storesContents reports whether the format of the cluster has the comment and the package list of a version.
-func (p *packer) storesContents() bool { return p.start.Format() >= inventory.FormatVersionContents }
-
-// storableComment returns the comment, or warns that the heads cannot store it.
-func (p *packer) storableComment() string {
-	if p.comment == "" || p.storesContents() {
-		return p.comment
-	}
-	p.warn("the comment is not stored, because a head has an older release of Luna: upgrade all heads, and build again with the comment")
-	return ""
-}
-
 // packageList returns the hash of the list of the packages in the root file system, or "" if they are unknown. It is to run directly
 // before packTree, which notices later changes of the tree.
 func (p *packer) packageList(ctx context.Context) string {
@@ -49,7 +37,7 @@ func (p *packer) packageList(ctx context.Context) string {
 		return p.oldTree.PackageList
 	}
 	commands := pkglist.Commands(p.osimage.Path)
-	if len(commands) == 0 || !p.storesContents() {
+	if len(commands) == 0 {
 		return ""
 	}
 	run := func(recorder *inputs.Recorder) (stepResult, error) {

@@ -3,7 +3,6 @@ package images
 import (
 	"errors"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -47,22 +46,6 @@ func TestPackageListIsAStep(t *testing.T) {
 	imagetest.Write(t, p.osimage.Path, map[string]string{"db": "b\n"})
 	if got := p.packageList(t.Context()); got == first || got == "" {
 		t.Errorf("after a change of the database, the list is %q. Warnings: %q", got, p.warnings)
-	}
-}
-
-func TestContentsDuringAnUpgrade(t *testing.T) {
-	p := packerWithRPM(t, inventory.FormatVersionContents-1)
-	p.comment = "note"
-	before, err := p.pack(t.Context())
-	imagetest.Must(t, err)
-	if before.Comment != "" || before.PackageList != "" || !strings.Contains(strings.Join(p.warnings, "\n"), "the comment is not stored") {
-		t.Errorf("got the comment %q, the list %q and the warnings %q", before.Comment, before.PackageList, p.warnings)
-	}
-	p.start = inventoryWith(inventory.FormatVersionContents)
-	after, err := p.pack(t.Context())
-	imagetest.Must(t, err)
-	if after.ID != before.ID || after.Comment != "note" || after.PackageList == "" {
-		t.Errorf("after the upgrade, version %s is %s with the comment %q and the list %q", before.ID, after.ID, after.Comment, after.PackageList)
 	}
 }
 

@@ -147,7 +147,7 @@ func newRemoteCopy(url string, bind netip.Addr, authorization string) *remoteCop
 	return &remoteCopy{url: url, authorization: authorization, client: &http.Client{Transport: transport}}
 }
 
-// parts returns the list of the parts. Heads of older releases answer with status 404.
+// parts returns the list of the parts.
 func (h *remoteCopy) parts(ctx context.Context, size int64) (artifact.Parts, error) {
 	var list bytes.Buffer
 	_, err := h.get(ctx, &list, "/parts", "", artifact.MaxParts(size), stallTimeout+time.Duration(size/listRate)*time.Second)

@@ -21,6 +21,7 @@ import (
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/image/initrd"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -33,7 +34,7 @@ func packerWithoutDracut(t *testing.T, installer, driver string) *packer {
 	imagetest.Must(t, errors.Join(err, w.Close()))
 	tree := t.TempDir()
 	imagetest.Write(t, tree, map[string]string{
-		"boot/vmlinuz-1": kernel.String(), "luna-install": installer + boot.InstallerMark,
+		"boot/vmlinuz-1": kernel.String(), "luna-install": installer + plan.InstallerMark,
 		"lib/modules/1/modules.dep": "kernel/drivers/net/usb/r8152.ko:\n", "lib/modules/1/kernel/drivers/net/usb/r8152.ko": driver,
 	})
 	kernels, err := initrd.Kernels(tree)
@@ -43,6 +44,7 @@ func packerWithoutDracut(t *testing.T, installer, driver string) *packer {
 	m := &mesh.Mesh{Config: &config.Config{}, Keys: &mesh.Keys{File: identity.Open(t.TempDir(), &identity.Identity{})}}
 	m.Config.Installer = filepath.Join(tree, "luna-install")
 	p := &packer{Images: &Images{mesh: m, store: store}, osimage: &inventory.OSImage{Name: "compute"}, kernel: kernels[0], progress: func(api.JobEvent) {}}
+	p.Files = &boot.Files{Installers: &boot.Installers{Path: m.Config.Installer}}
 	p.osimage.Path = tree
 	return p
 }
@@ -63,8 +65,11 @@ func TestPackWithoutDracut(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "lib/luna-modules/r8152.ko")); err != nil {
 		t.Error(err)
 	}
+	if _, err := os.Stat(filepath.Join(dir, "usr/bin/luna-install")); err == nil || v.Compression != inventory.CompressionGzip {
+		t.Errorf("the version has an installer, or the compression %q", v.Compression)
+	}
 	p.oldBoot = &v
-	if next, err := p.pack(t.Context()); err != nil || !next.NoShell {
+	if next, err := p.pack(t.Context()); err != nil || !next.NoShell || next.Compression != v.Compression {
 		t.Errorf("a pack of only the tree: NoShell is %v: %v", next.NoShell, err)
 	}
 }
@@ -81,7 +86,7 @@ func TestPackRefusesBootFiles(t *testing.T) {
 		"is dynamically linked.*CGO_ENABLED=0":                packerWithoutDracut(t, dynamic.String(), imagetest.KernelModule(t)),
 		"has no dracut.*cannot be built.*r8152.ko: bad magic": packerWithoutDracut(t, "", "this file is not a kernel module"),
 	} {
-		if err := p.packBoot(t.Context(), new(inventory.ImageVersion)); err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
+		if _, err := p.pack(t.Context()); err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

@@ -36,7 +36,6 @@ const (
 // initrds builds the initrds of one pack at the same time.
 type initrds struct {
 	*packer
-	installerSum string
 
 	mu    sync.Mutex // for the events of the builds
 	read  int64      // bytes of their inputs so far
@@ -54,9 +53,6 @@ func (p *packer) packInitrds(ctx context.Context, v *inventory.ImageVersion, nam
 		return inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name, "fips=1 needs dracut with its module fips: install dracut in the image, or remove the kernel option")
 	}
 	b := &initrds{packer: p, shown: time.Now()}
-	if b.installerSum, err = hashFile(p.installer); err != nil {
-		return err
-	}
 	completeStep := b.dracutStep
 	if v.NoShell {
 		completeStep = b.plainStep
@@ -127,7 +123,6 @@ func (b *initrds) count(size int64) {
 // specification counts as a whole. Some of its parts come first only to give a better reason.
 func (b *initrds) settings(spec any) []setting {
 	return []setting{
-		{"the installer", b.installerSum},
 		{"the kernel", fmt.Sprint(b.kernel.Version, initrd.ReadsZstd(b.osimage.Path, b.kernel))},
 		{"the CA of the cluster", b.mesh.Keys.File.Get().CA},
 		{"the use of dracut", fmt.Sprintf("%T", spec)},
@@ -160,7 +155,6 @@ func (b *initrds) runDracut(ctx context.Context, spec initrd.InitrdSpec, file st
 	}
 	defer os.RemoveAll(work)
 	spec.Tree = b.osimage.Path
-	spec.Installer = b.installer
 	spec.WorkDir = work
 	spec.Out = filepath.Join(work, "initrd")
 	var held bytes.Buffer
@@ -195,7 +189,6 @@ func (b *initrds) ownStep(ctx context.Context, name, file string, build func(sma
 	}
 	run := func(recorder *inputs.Recorder) (stepResult, error) {
 		spec.Tree = b.osimage.Path
-		spec.Installer = b.installer
 		spec.Observer = recorder
 		built, err := b.add(ctx, file, func(w io.Writer) error { return build(spec, w) })
 		return stepResult{Artifact: built}, err

@@ -2,11 +2,9 @@ package images
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"debug/elf"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -22,13 +20,11 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/imagecheck"
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/image/inputs"
 	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/targets"
 	"github.com/clustervision/luna/internal/settings/bootpath"
@@ -107,6 +103,10 @@ func (i *Images) unlockPacking() {
 
 // newPacker checks the settings of an osimage, and finds the kernel in its tree.
 func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progress func(api.JobEvent)) (*packer, error) {
+	if inv.Format() < inventory.FormatVersion { // a head of the previous release would send the initrd without an installer
+		return nil, inventory.Errorf(inventory.KindRefused, "osimage", o.Name,
+			"osimage '%s' cannot be built during an upgrade: builds wait until all heads run this release, and luna status shows their releases", o.Name)
+	}
 	if err := bootpath.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progre
 	return &packer{
 		Images: i, start: inv, osimage: o, kernel: initrd.Kernel(k), progress: progress,
 		hasKeys: faults.HasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
-		storesSigned: inv.Format() >= inventory.FormatSignedBoot, chain: bootpath.ChainOfImage(inv, o.ID),
+		chain:  bootpath.ChainOfImage(inv, o.ID),
 		groups: slices.DeleteFunc(slices.Collect(inv.Groups()), func(g *inventory.Group) bool { return g.OSImage != o.ID }),
 	}, err
 }
@@ -164,7 +164,7 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 		err = p.test(ctx, v, r.Test)
 	}
 	if err == nil {
-		err = d.Command.CheckFollows(p.mesh.View()) // the state machine of an earlier format does not check
+		err = d.Command.CheckFollows(p.mesh.View()) // before the announcement; the state machine checks again
 	}
 	if err == nil {
 		if d.Warning != "" {
@@ -216,15 +216,12 @@ type packer struct {
 	kernel   initrd.Kernel
 	progress func(api.JobEvent)
 	comment  string
-	// arch is the architecture of the tree, or "". installer is the path of luna-install for this architecture.
-	arch, installer string
-	copyBoot        bool // use the initrd of the tree
-	rebuild         bool // use no result of an earlier pack: see step
-	verbose         bool // show the log of dracut
-	hasKeys         bool // an account has SSH keys
-	// storesSigned is set if the format of the cluster has signed boot loaders. chain is the setting secureboot of a group, or "".
-	storesSigned bool
-	chain        string
+	arch     string // of the tree, or ""
+	copyBoot bool   // use the initrd of the tree
+	rebuild  bool   // use no result of an earlier pack: see step
+	verbose  bool   // show the log of dracut
+	hasKeys  bool   // an account has SSH keys
+	chain    string // the setting secureboot of a group, or ""
 	// compressed is set if the version needs a compressed root. One of the earlier versions may have the same one.
 	compressed bool
 	earlier    []*inventory.ImageVersion
@@ -245,14 +242,17 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	if err := checkKernel(p, &v); err != nil {
 		return v, err
 	}
+	if err := p.Files.Installers.Check(p.arch); err != nil {
+		return v, fmt.Errorf("nodes could not boot from this head, which has %w", err)
+	}
 	v.Arch = p.arch
 	if old := p.oldBoot; old != nil {
 		v.Kernel, v.Initrd, v.SmallInitrd, v.TokenInInitrd = old.Kernel, old.Initrd, old.SmallInitrd, old.TokenInInitrd
-		v.Features, v.NoShell = old.Features, old.NoShell
+		v.Features, v.Compression, v.NoShell = old.Features, old.Compression, old.NoShell
 	} else if err := p.packBoot(ctx, &v); err != nil {
 		return v, err
 	}
-	v.Comment = p.storableComment()
+	v.Comment = p.comment
 	v.PackageList = p.packageList(ctx)
 	if old := p.oldTree; old != nil {
 		v.Root, v.UnpackedSize, v.NetworkManagers = old.Root, old.UnpackedSize, old.NetworkManagers
@@ -290,27 +290,17 @@ func (p *packer) warnOfFailure(version string) {
 }
 
 func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err error) {
-	if p.installer, err = installerFor(p.mesh.Config.Installer, p.arch); err != nil && !p.copyBoot {
-		return err
-	}
 	kernel, name := v.BootFiles(p.osimage.Name)
 	if v.Kernel, err = p.packKernel(ctx, kernel); err != nil {
 		return err
 	}
-	if p.copyBoot { // TokenInInitrd stays false: the installer in the tree may be old
-		v.Initrd, v.Features, err = p.treeInitrd(ctx, name)
+	v.Compression = inventory.CompressionGzip
+	if initrd.ReadsZstd(p.osimage.Path, p.kernel) {
+		v.Compression = inventory.CompressionZstd
+	}
+	if p.copyBoot {
+		v.Initrd, err = p.treeInitrd(ctx, name)
 		return err
-	}
-	installer, err := os.ReadFile(p.installer)
-	if err != nil {
-		return fmt.Errorf("the installer for the initrd is missing (%w): install the complete luna package, or set --installer", err)
-	}
-	if v.Features, err = p.features(installer, p.installer); err != nil {
-		return err
-	}
-	if isDynamic(installer) {
-		return inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name,
-			"the installer %s is dynamically linked, and an initrd has no libraries for it: build luna-install with CGO_ENABLED=0", p.installer)
 	}
 	v.TokenInInitrd = true
 	return p.packInitrds(ctx, v, name)
@@ -333,12 +323,6 @@ func (p *packer) packKernel(ctx context.Context, name string) (inventory.Artifac
 	return result.Artifact, err
 }
 
-// isDynamic reports whether a program needs the dynamic linker.
-func isDynamic(program []byte) bool {
-	f, err := elf.NewFile(bytes.NewReader(program))
-	return err == nil && slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
-}
-
 func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error {
 	p.progress(api.JobEvent{Phase: "tree", Message: "building the root file system from " + p.osimage.Path})
 	var warnings []string
@@ -359,39 +343,18 @@ func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error 
 	return err
 }
 
-// treeInitrd copies the initrd of the tree into the store. The features of its installer are nil if they are unknown.
-func (p *packer) treeInitrd(ctx context.Context, name string) (a inventory.Artifact, features []string, err error) {
+// treeInitrd copies the initrd of the tree into the store.
+func (p *packer) treeInitrd(ctx context.Context, name string) (inventory.Artifact, error) {
 	path, err := initrd.OwnInitrd(p.osimage.Path, p.kernel.Version)
 	if err != nil {
-		return a, nil, err
+		return inventory.Artifact{}, err
 	}
-	switch installer, err := initrd.ReadInstaller(ctx, p.osimage.Path, path, p.mesh.Config.DataDir); {
-	case err != nil:
+	if starts, err := initrd.StartsInstaller(ctx, p.osimage.Path, path, p.mesh.Config.DataDir); err != nil {
 		p.warn(err.Error())
-	case len(installer) == 0:
+	} else if !starts {
 		p.warn("the luna module is not in " + path + ": nodes that boot it are not installed")
-	default:
-		if features, err = p.features(installer, path); err != nil {
-			return a, nil, err
-		}
 	}
-	a, err = p.file(ctx, path, name)
-	return a, features, err
-}
-
-// features returns the features of an installer, and warns if the installer is older than this head.
-func (p *packer) features(installer []byte, path string) ([]string, error) {
-	has := boot.InstallerFeatures(installer)
-	if slices.Equal(has, []string{boot.InstallerBase}) { // see artifact.HasOldTrailer
-		return nil, inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name,
-			"the installer in %s cannot unpack the images of this release: replace it with luna-install of this release", path)
-	}
-	isNotMissed := func(f string) bool { return slices.Contains(has, f) || f == plan.FeatureMAC }
-	missing := slices.DeleteFunc(boot.InstallerFeatures([]byte(boot.InstallerMark)), isNotMissed)
-	if len(missing) > 0 {
-		p.warn(fmt.Sprintf("the installer in %s lacks the features %s: replace it with luna-install of this release", path, strings.Join(missing, ", ")))
-	}
-	return has, nil
+	return p.file(ctx, path, name)
 }
 
 // file copies a file into the store and describes the copy.

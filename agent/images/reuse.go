@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/settings/lineage"
 	"github.com/clustervision/luna/inventory"
@@ -30,8 +29,6 @@ func (p *packer) reuse(r api.PackRequest) error {
 	}
 	here, _ := p.held(newest.ID)
 	switch {
-	case artifact.HasOldTrailer(p.store.Path(newest.Root.SHA256)):
-		return refuse("version %s of osimage '%s' has the format of an older release: build all of it", newest.ID, name)
 	case !here:
 		return refuse("this head does not hold version %s of osimage '%s' yet: wait for it, or build where it was built", newest.ID, name)
 	case r.Tree:

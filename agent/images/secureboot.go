@@ -22,9 +22,6 @@ const (
 // packSigned adds the shim and the signed GRUB of the tree to a version, so that a group can select them without a new pack.
 // packSigned warns only if a group of the osimage uses Secure Boot, or if the tree has a shim.
 func (p *packer) packSigned(ctx context.Context, v *inventory.ImageVersion) (err error) {
-	if !p.storesSigned {
-		return nil
-	}
 	found := imagecheck.FindSigned(p.osimage.Path, p.store.Path(v.Kernel.SHA256))
 	s := &v.SecureBoot
 	*s = inventory.SignedBoot{Arch: found.Arch, Problem: found.Problem, NoHTTP: found.NoHTTP, LinuxEFI: found.LinuxEFI, UnsignedKernel: found.UnsignedKernel}

@@ -11,7 +11,6 @@ import (
 
 func TestPackWarnsOfLostCA(t *testing.T) {
 	p := packerWithoutDracut(t, "", imagetest.KernelModule(t))
-	p.storesSigned = true
 	p.osimage.ID = 1
 	tx := inventory.Empty().Begin()
 	tx.Put(p.osimage)

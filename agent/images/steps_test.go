@@ -90,7 +90,7 @@ func TestReasonsForABuild(t *testing.T) {
 		{write("etc/motd"), "/etc is new"},
 		{write("etc/issue"), kept},
 		{func() { p.osimage.KernOpts = "quiet" }, kept},
-		{func() { damage(p.mesh.Config.Installer) }, building + ", because the installer has changed"},
+		{func() { damage(p.mesh.Config.Installer) }, kept},
 		{func() { p.mesh.Keys.File = identity.Open(t.TempDir(), &identity.Identity{CA: "new"}) }, "the CA of the cluster has changed"},
 		{func() { p.osimage.KernModules = "nfs" }, "a setting of the osimage has changed\nthe small initrd is up to date"},
 		{func() { p.osimage.KernModules = "-nfs" }, "building the small initrd, because a setting of the osimage has changed"},

@@ -79,7 +79,7 @@ func New(m *mesh.Mesh, i *images.Images, logins *power.Logins, ports SwitchPorts
 		}
 		foreign := s.foreign.warnings(m.View())
 		s.metrics.ForeignServers.Store(int64(len(foreign)))
-		h.Findings = slices.Concat(h.Findings, s.loaders.warnings(), s.loaders.signedWarnings(m.View()), foreign)
+		h.Findings = slices.Concat(h.Findings, s.loaders.warnings(), s.loaders.signedWarnings(m.View()), installerWarnings(i.Files, m.View()), foreign)
 	})
 	return s
 }
@@ -94,7 +94,7 @@ func (s *Server) Busy() bool { return len(s.reports.progress()) >= 4 }
 func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 	h := boot.NewHandler(boot.HandlerConfig{
 		View: s.mesh.Present, Current: func() bool { return s.mesh.Monitor.SettledState(ctx).Rights().Boot }, Live: s.mesh.Serves,
-		Files: s.images.Path, Parts: s.images.Parts, Queue: &s.queue, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
+		Files: s.images.Files, Parts: s.images.Parts, Queue: &s.queue, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
 		Torrent: s.images.Torrent, BindMAC: s.bindMAC, AssignByPort: s.ports.Assign, RenewLease: s.leases.renew,
 		Delay: s.mesh.Monitor.Delay, StartNetboot: s.startNetboot, Report: s.reports.handle, Sent: s.sent.add, Logger: s.mesh.Log,
 	})

@@ -5,7 +5,6 @@ package redeploy
 import (
 	"context"
 	"io"
-	"os"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/power"
@@ -18,7 +17,6 @@ import (
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/smallinitrd"
 )
 
 // Steps implements [api.RedeployBackend].
@@ -27,12 +25,12 @@ type Steps struct {
 	Sent func(inv *inventory.Inventory, n *inventory.Node, part string)
 
 	mesh  *mesh.Mesh
-	files func(sha256 string) (path string, ok bool)
+	files *boot.Files
 	turns *canary.Head
 }
 
-// New returns the Steps of a head. files finds the artifacts on the local head.
-func New(m *mesh.Mesh, files func(sha256 string) (path string, ok bool)) *Steps {
+// New returns the Steps of a head.
+func New(m *mesh.Mesh, files *boot.Files) *Steps {
 	return &Steps{mesh: m, files: files, turns: newTurns(m)}
 }
 
@@ -98,33 +96,21 @@ func (s *Steps) Kexec(n *inventory.Node) (api.Kexec, error) {
 
 // OpenBootFile opens the "kernel" or the "initrd" of a version. With a known card, the initrd is the small initrd.
 func (s *Steps) OpenBootFile(v *inventory.ImageVersion, file, card string) (io.ReadCloser, int64, error) {
-	a := v.Initrd
+	refused := func(err error) error {
+		return inventory.Errorf(inventory.KindRefused, "version", v.ID, "head '%s' cannot send the %s of version %s (%v): name a different head in --server", s.mesh.Name, file, v.ID, err)
+	}
 	if file == "kernel" {
-		a = v.Kernel
-	} else if card != "" && v.SmallInitrd.SHA256 != "" {
-		f, err := s.open(v, v.SmallInitrd)
+		f, err := s.files.Open(v.Kernel)
 		if err != nil {
-			return nil, 0, err
+			return nil, 0, refused(err)
 		}
-		if initrd, err := smallinitrd.Open(f, card); err == nil {
-			return initrd, initrd.Size, nil
-		}
-		f.Close()
+		return f, v.Kernel.Size, nil
 	}
-	f, err := s.open(v, a)
-	return f, a.Size, err
-}
-
-func (s *Steps) open(v *inventory.ImageVersion, a inventory.Artifact) (*os.File, error) {
-	if path, ok := s.files(a.SHA256); ok {
-		if f, err := os.Open(path); err == nil {
-			if info, err := f.Stat(); err == nil && info.Size() == a.Size {
-				return f, nil
-			}
-			f.Close()
-		}
+	f, err := s.files.Initrd(v, boot.InitrdRequest{Card: card})
+	if err != nil {
+		return nil, 0, refused(err)
 	}
-	return nil, inventory.Errorf(inventory.KindRefused, "version", v.ID, "head '%s' has no complete copy of version %s: name a different head in --server", s.mesh.Name, v.ID)
+	return f, f.Size(), nil
 }
 
 // RecordRestart marks the next boot of a node as intended, as lpower does.

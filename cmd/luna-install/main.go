@@ -11,7 +11,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -21,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/installer"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/buildversion"
 	"github.com/clustervision/luna/smallinitrd"
 )
@@ -57,12 +57,11 @@ func run(args []string, stderr io.Writer) int {
 	}
 	var (
 		cmdline   = flags.String("cmdline", "/proc/cmdline", "read the kernel command line from `FILE`")
-		tokenFile = flags.String("token", installer.TokenFile, "read the boot token from `FILE`, if it exists, and remove the file at the end")
+		tokenFile = flags.String("token", plan.TokenFile, "read the boot token from `FILE`, and remove the file at the end")
 		root      = flags.String("root", defaultRoot(), "install to `DIR`, where the partscript mounts the root file system")
 		simulated = flags.Bool("no-network", false, "simulate a node: do not configure the network, allow any DIR as root, change no files outside of DIR, run no scripts")
 		runAll    = flags.Bool("scripts", false, "run the scripts of the group even with --no-network; $SYSROOT is DIR")
 		once      = flags.Bool("once", false, "exit after the first error instead of trying again")
-		features  = flags.Bool("features", false, "print the parts of the install plan that this program supports, and exit")
 		identify  = flags.Bool("version", false, "print the version, and exit")
 		small     = flags.Bool("small", false, "this is the small initrd: start the complete initrd if the installation needs more tools or drivers")
 	)
@@ -77,9 +76,6 @@ func run(args []string, stderr io.Writer) int {
 	case *identify:
 		fmt.Println("luna-install version", cmp.Or(version, buildversion.String()))
 		return 0
-	case *features:
-		fmt.Print(installer.Features)
-		return 0
 	}
 	text, err := os.ReadFile(*cmdline)
 	if err != nil {
@@ -91,19 +87,16 @@ func run(args []string, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "luna-install:", err)
 		return 2
 	}
-	switch token, err := os.ReadFile(*tokenFile); {
-	case err == nil:
-		b.Token = string(token)
-	case errors.Is(err, fs.ErrNotExist): // the image's own initrd has the token on the command line
-		*tokenFile = ""
-	default:
-		fmt.Fprintln(stderr, "luna-install:", err)
-		return 1
-	}
 	if _, err := os.Stat(initrdRelease); err != nil && !*simulated {
 		fmt.Fprintf(stderr, "luna-install: this is not an initrd (%s does not exist): the installation would overwrite this machine; use --no-network to simulate a node\n", initrdRelease)
 		return 2
 	}
+	token, err := os.ReadFile(*tokenFile)
+	if err != nil {
+		fmt.Fprintln(stderr, "luna-install: read the boot token:", err)
+		return 1
+	}
+	b.Token = string(token)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	in, err := installer.New(installer.Config{

@@ -31,7 +31,8 @@ func TestRun(t *testing.T) {
 		{name: "no command line", args: []string{"--cmdline", "/nonexistent"}, status: 2, says: "open /nonexistent: no such file"},
 		{name: "another's command line", cmdline: "root=/dev/sda1", status: 2, says: "root=/dev/sda1 is not root=luna"},
 		{name: "a running system", cmdline: good, status: 2, says: "this is not an initrd"},
-		{name: "root that cannot be", cmdline: good, args: []string{"--root", "/dev/null/root", "--no-network"}, status: 1, says: "install to /dev/null/root"},
+		{name: "no token", cmdline: good, args: []string{"--token", "/nonexistent", "--no-network"}, status: 1, says: "read the boot token: open /nonexistent"},
+		{name: "root that cannot be", cmdline: good, args: []string{"--token", os.DevNull, "--root", "/dev/null/root", "--no-network"}, status: 1, says: "install to /dev/null/root"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			args := tt.args

@@ -116,7 +116,7 @@ func (s *settings) complete() error {
 	if s.format != "text" && s.format != "json" {
 		errs = append(errs, s.settingError("log-format", fmt.Errorf("'%s' is none of text, json", s.format)))
 	}
-	for key, path := range map[string]*string{"data-dir": &c.DataDir, "socket": &c.Socket} {
+	for key, path := range map[string]*string{"data-dir": &c.DataDir, "socket": &c.Socket, "installer": &c.Installer} {
 		// Only the command line has a useful working directory. For a file or a variable, systemd sets the
 		// directory.
 		if abs, err := filepath.Abs(*path); err == nil && *path != "" && s.source[key] == commandLine {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -16,6 +17,8 @@ import (
 
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/soak"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -71,9 +74,13 @@ type cluster struct {
 
 func newCluster(t *testing.T, tree string) cluster {
 	t.Helper()
+	return newClusterOf(t, sitetest.Bin(t), tree)
+}
+
+// newClusterOf runs the programs in the directory bin.
+func newClusterOf(t *testing.T, bin, tree string) cluster {
+	t.Helper()
 	l := labtest.New(t, "arm")
-	bin, err := site.Bin()
-	must(t, err)
 	s, err := site.New(t.Context(), l, bin, 0)
 	must(t, err)
 	h, err := s.Add(t.Context(), "h1", site.Network.Addr().Next())
@@ -168,6 +175,26 @@ func TestBoot(t *testing.T) {
 	_, err := c.head.LunaIn(t.Context(), "echo script on $(uname -m) >/sysroot/etc/motd", "group", "change", "arm", "--postscript")
 	must(t, err)
 	c.contains(c.boot("cat /etc/motd"), "script on aarch64")
+}
+
+// TestVersionOfLastRelease boots a version with the installer for arm64 of this source, without a new build.
+func TestVersionOfLastRelease(t *testing.T) {
+	tree, commit, old := armTree(t, ""), release.Newest().Commit, t.TempDir()
+	release.Run(t, release.Programs(t, commit), "cp", "luna", "luna-install", old)
+	release.Run(t, release.Source(t, commit), "env", "GOARCH=arm64", "go", "build", "-trimpath", "-o", old+"/luna-install-arm64", "./cmd/luna-install")
+	c := newClusterOf(t, old, tree)
+	c.luna("group", "set", "arm", "kernopts=systemd.default_device_timeout_sec=1800")
+	must(t, c.head.Agent.Stop(syscall.SIGTERM, time.Minute))
+	c.head.Bin = sitetest.Bin(t)
+	must(t, c.head.Start(t.Context()))
+	must(t, site.Until(t.Context(), time.Minute, "the installer of the release gets no plan", func() error {
+		if out, _ := c.head.Luna(t.Context(), "status"); !strings.Contains(out, fmt.Sprint("format ", inventory.FormatVersion)) {
+			return errors.New(out)
+		}
+		return nil
+	}))
+	c.contains(c.boot("uname -m"), "aarch64")
+	c.contains(c.luna("node", "show", node), "install.success")
 }
 
 // TestSecureBootFromDisk installs a machine that has only the keys of Microsoft, and boots the machine from its disk.

@@ -31,13 +31,14 @@ func (d *shell) ticket(node string) string {
 	return strings.TrimSpace(d.ok(`sed -n 's/.*host ` + node + ` .*luna\.ticket "\([^"]*\)".*/\1/p' $D/dhcpd.conf`))
 }
 
-// bearer returns the option of curl with the boot token of node001. The token is in the boot script.
+// bearer returns the options of curl with the boot token of node001, which is in its initrd.
 func (d *shell) bearer() string {
 	d.Helper()
-	script := d.ok(curl("/luna?step=discovery&hwdata=x&ticket=" + d.ticket("node001")))
-	_, token, _ := strings.Cut(script, "luna.token=")
-	token, _, _ = strings.Cut(token, " ")
-	return " -H 'Authorization: Bearer " + token + "' "
+	ticket := d.ticket("node001")
+	script := d.ok(curl("/luna?step=discovery&hwdata=x&ticket=" + ticket))
+	initrd := regexp.MustCompile(`/boot/\w+/initrd/`).FindString(script) + ticket
+	token := d.ok(curl(initrd) + " -o $D/initrd && cpio -i --quiet --to-stdout luna.token <$D/initrd")
+	return " --local-port 665-1023 -H 'Authorization: Bearer " + token + "' "
 }
 
 // bootChecks verify the HTTP requests of nodes. A machine authenticates with the boot ticket. Without a ticket, the

@@ -156,10 +156,6 @@ func TestDisksOfRelease(t *testing.T) {
 	must(t, err)
 	c.restore(backup)
 	m = c.switchOn(lab.BIOS, "left", "right")
-	m.wait(`is too old`)
-	m.Kill()
-	c.luna("osimage", "pack", "compute")
-	m = c.switchOn(lab.BIOS, "left", "right")
 	m.wait(restarts)
 	m.hasFiles()
 }

@@ -90,9 +90,6 @@ func (t Test) refuse(format string, args ...any) error {
 // Run tests a version, and sends the report as an event. A failed test has a report and an error. A test that could not
 // run to its end has only an error.
 func (t Test) Run(ctx context.Context, v inventory.ImageVersion, progress func(api.JobEvent)) (*api.TestReport, error) {
-	if !slices.Contains(v.Features, "setup") {
-		return nil, t.refuse("the installer of version %s is too old to add the SSH key of the test: run luna osimage build %s --test", v.ID, t.OSImage.Name)
-	}
 	subjects, err := t.subjects()
 	if err == nil {
 		err = t.checkHead(subjects, v)

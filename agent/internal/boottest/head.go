@@ -36,6 +36,7 @@ func (j *job) startHead(ctx context.Context, start StartHead) (head, error) {
 	cfg.Socket = "/proc/self/cwd/socket" // short enough with each data directory
 	cfg.Bind = j.Address.Addr()
 	cfg.IPXEDirs = j.IPXEDirs
+	cfg.Installer = j.Installer
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	agent, err := start(cfg)
 	if err != nil {

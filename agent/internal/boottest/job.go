@@ -35,6 +35,7 @@ type job struct {
 	MTU       int
 	DataDir   string // of the real head
 	IPXEDirs  []string
+	Installer string
 
 	checks   []api.TestCheck // results that need no machine
 	unproven []string
@@ -52,7 +53,7 @@ func (t Test) newJob(s subject, v inventory.ImageVersion, h hardware) (*job, err
 	h.MAC = string(c.node.MAC)
 	j := &job{
 		TestOptions: t.TestOptions, Hardware: h, Node: c.node.Name, Root: bootpath.Root(c.group.GroupSettings), Key: private,
-		Artifacts: map[string]string{}, Head: t.Config.Name, DataDir: t.Config.DataDir, IPXEDirs: t.Config.IPXEDirs,
+		Artifacts: map[string]string{}, Head: t.Config.Name, DataDir: t.Config.DataDir, IPXEDirs: t.Config.IPXEDirs, Installer: t.Config.Installer,
 		unproven: unproven(c, h),
 	}
 	j.Port = cmp.Or(j.Port, nodesync.DefaultPort)

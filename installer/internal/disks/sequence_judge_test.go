@@ -23,8 +23,7 @@ type datum struct {
 	owner       inventory.ID
 	born        int
 	old         bool // the old installer has written the table of the disk
-	// exposed means that only the record on the disk protects the data. docs/reference/older-releases.md lists these cases
-	// as the limits of the old installer.
+	// exposed means that only the record on the disk protects the data. These cases are the limits of the old installer.
 	exposed bool
 
 	// The circumstances of the last installation that has created or kept the data.

@@ -145,10 +145,8 @@ func (m *modelMachine) boot(steps, heard int) {
 		m.system = n.ID
 		(&modelRun{modelMachine: m, node: n}).conclude("local boot")
 	case err != nil:
-	case w.contents[v.ID].old && boot.Refusal(boot.Site{Inventory: w.View()}, n) != nil:
-		w.seen["refused by the heads"]++
 	default:
-		m.start(n, v.ID, w.initrdFor(m.mac, v.ID), heard)
+		m.start(n, w.initrdFor(m.mac, v.ID), heard)
 		m.advance(steps)
 	}
 }
@@ -160,7 +158,7 @@ func (m *modelMachine) kexec() {
 	if !ok {
 		return
 	}
-	// docs/reference/older-releases.md: only a present luna or installer notices a machine of another node while both machines run.
+	// Only luna and the installer notice a machine of another node while both machines run.
 	if other, isNode := w.View().NodeByMAC(m.mac); isNode && other.ID != n.ID {
 		return
 	}
@@ -171,14 +169,14 @@ func (m *modelMachine) kexec() {
 	}
 	w.seen["kexec"]++
 	m.switchOff()
-	m.start(n, k.Version, k.Token, never)
+	m.start(n, k.Token, never)
 	m.advance(never)
 }
 
-// start starts the installer of a version.
-func (m *modelMachine) start(n *inventory.Node, version string, initrd []byte, heard int) {
+// start starts the installer.
+func (m *modelMachine) start(n *inventory.Node, initrd []byte, heard int) {
 	w := m.w
-	r := &modelRun{modelMachine: m, node: n, name: fmt.Sprint("run", w.next()), heard: heard, old: w.contents[version].old}
+	r := &modelRun{modelMachine: m, node: n, name: fmt.Sprint("run", w.next()), heard: heard, old: w.beforeUpgrade}
 	r.caller = caller{n.Name, w.tokenIn(initrd), w.addressFor(m.mac)}
 	r.report(plan.Report{Stage: plan.StageRequest})
 	outcome := r.ask()
@@ -263,9 +261,12 @@ func (r *modelRun) ask() (outcome string) {
 	default:
 		return "token refused"
 	}
-	if r.old && !w.contents[p.ImageVersion].old { // docs/reference/older-releases.md demands this
+	if r.old && !w.beforeUpgrade { // the heads tell it to restart
 		r.switchOff()
-		return "switched off for the pack"
+		return "restarted after the upgrade"
+	}
+	if r.old && needsRecord(p.Disks) {
+		return "refused by the heads"
 	}
 	r.node, _ = w.View().Node(r.nodeName)
 	r.license = w.judge.licenseOf(r)
@@ -273,6 +274,15 @@ func (r *modelRun) ask() (outcome string) {
 	r.layout = root + disks
 	r.waiting = nil
 	return r.follow(p)
+}
+
+// needsRecord reports whether the heads of release 2.2.0 have refused a plan to the installer of release 0b8a2b7.
+func needsRecord(d *plan.Disks) bool {
+	if d == nil {
+		return false
+	}
+	hasNewOrder := d.Erase != nil || d.Adopt || d.KeepSystem || d.EraseOthers
+	return hasNewOrder || d.Guarded || d.Doubtful
 }
 
 func isSameWork(p, q *plan.Disks) bool {

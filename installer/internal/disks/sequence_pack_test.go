@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/settings/lineage"
 	"github.com/clustervision/luna/inventory"
 )
@@ -16,7 +15,6 @@ import (
 type content struct {
 	changes         []int // of the root file system
 	kernel, modules int   // builds; two builds share a release of the kernel
-	old             bool  // the installer is from release 0b8a2b7
 }
 
 type modelTree struct {
@@ -29,6 +27,8 @@ type packs struct {
 	trees       []*modelTree
 	contents    map[string]content // of the versions
 	unpublished *lineage.Decision  // of a slow pack
+	// beforeUpgrade means that machines start the installer of release 0b8a2b7, whose disks later installers must protect.
+	beforeUpgrade bool
 }
 
 func kernelOf(build int) lineage.Kernel {
@@ -38,20 +38,20 @@ func kernelOf(build int) lineage.Kernel {
 func (w *world) firstPack() {
 	w.contents = map[string]content{}
 	w.trees = []*modelTree{{head: "h1"}, {head: "h2"}}
-	w.trees[0].old = pick(w, false, true)
+	w.beforeUpgrade = pick(w, false, true)
 	w.publish(w.decide(w.trees[0], "", false))
 }
 
 func (w *world) pack() {
 	tree := pick(w, w.trees...)
-	switch pick(w, "file", "nothing", "kernel", "installer") {
+	switch pick(w, "file", "nothing", "kernel", "upgrade") {
 	case "file":
 		tree.changes = append(slices.Clone(tree.changes), w.next())
 	case "kernel":
 		tree.kernel++
 		tree.modules = tree.kernel
-	case "installer":
-		tree.old = false
+	case "upgrade":
+		w.beforeUpgrade = false
 	}
 	d := w.decide(tree, pick(w, "", "", "--boot", "--image"), pick(w, false, false, true))
 	if pick(w, false, false, true) {
@@ -85,15 +85,11 @@ func (w *world) decide(tree *modelTree, part string, force bool) *lineage.Decisi
 	}
 	v := inventory.ImageVersion{
 		ID: fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, c))), Created: w.now.Add(time.Duration(pick(w, 0, -2, 2)) * time.Hour),
-		KernVer:  kernelOf(c.kernel).Version,
-		Features: boot.InstallerFeatures([]byte(boot.InstallerMark)),
+		KernVer: kernelOf(c.kernel).Version,
 	}
 	v.TokenInInitrd = true
 	v.Kernel.SHA256 = kernelOf(c.kernel).SHA256
 	v.Modules = map[string]string{kernelOf(c.modules).Version: kernelOf(c.modules).Modules}
-	if c.old {
-		v.Features = slices.DeleteFunc(v.Features, func(f string) bool { return strings.HasPrefix(f, "disk-") })
-	}
 	var d lineage.Decision
 	if err == nil {
 		d, err = lineage.Pack{Inventory: inv, OSImage: o, Head: tree.head, Origin: tree.origin, BootOnly: part == "--boot", Force: force}.Decide(v)

@@ -27,11 +27,14 @@ type wire struct {
 	accepted []report // by the handler, during the present request
 }
 
+// installers supplies any file with the mark of an installer.
+var installers = &boot.Installers{Path: "../../../internal/install/plan/boot.go"}
+
 func (w *world) startHandler() {
 	w.handler = boot.NewHandler(boot.HandlerConfig{
 		View:    w.View,
 		Current: func() bool { return true },
-		Files:   func(string) (string, bool) { return os.DevNull, true },
+		Files:   &boot.Files{Path: func(string) (string, bool) { return os.DevNull, true }, Installers: installers},
 		Tracker: http.NotFoundHandler(),
 		Logger:  slog.New(slog.DiscardHandler),
 		Now:     func() time.Time { return w.now },
@@ -60,6 +63,7 @@ func (w *world) request(c caller, method, path string, body []byte) *httptest.Re
 	w.must(err)
 	r.RemoteAddr = netip.AddrPortFrom(c.address, 900).String()
 	r.Header.Set("Authorization", "Bearer "+c.token)
+	r.Header.Set("User-Agent", plan.InstallerMark)
 	answer := httptest.NewRecorder()
 	w.accepted = nil
 	w.handler.ServeHTTP(answer, r)

@@ -14,7 +14,7 @@ import (
 // with data. As the tool pzstd does, Pack writes a skippable frame with the length of the next frame before
 // each frame.
 const (
-	chunkSize    = 4 << 20    // maximum bytes of tar in one frame; installers of all releases refuse more
+	chunkSize    = 4 << 20    // maximum bytes of tar in one frame; a decoder refuses more
 	maxFrame     = 5 << 20    // an incompressible chunk grows by a few bytes per 128 KiB block
 	lengthMagic  = 0x184D2A50 // skippable frame before each zstd frame: its length, 4 bytes
 	offsetMagic  = 0x184D2A51 // skippable frame before the trailer: see ending
@@ -25,8 +25,7 @@ const (
 var trailer = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, trailerMagic), 0)
 
 // ending returns the end of an artifact whose frames have this size. The frame before the trailer has the size, because
-// a tar without one group of files would be valid. This frame has a length frame, so older releases pass it to their
-// decoder, which skips it.
+// a tar without one group of files would be valid. Like each frame, it follows a length frame. The decoder skips it.
 func ending(size int64) []byte {
 	var b []byte
 	for _, n := range []uint32{lengthMagic, 4, 16, offsetMagic, 8} {
@@ -138,7 +137,10 @@ func readFrames(r io.Reader, emit func([]byte) error) error {
 			return err
 		}
 		magic, size := binary.LittleEndian.Uint32(head[:]), binary.LittleEndian.Uint32(head[4:])
-		if magic == trailerMagic && size == 0 {
+		if magic == trailerMagic && (size == 0 || size == 8) { // release e94f7f4 has put the size of the tar here
+			if err := readFull(r, head[:size]); err != nil {
+				return err
+			}
 			switch _, err := io.ReadFull(r, head[:1]); err {
 			case io.EOF:
 				return nil

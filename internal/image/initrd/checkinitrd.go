@@ -9,7 +9,7 @@ import (
 )
 
 // requiredFiles are the files without which a node cannot start the installer in the complete initrd.
-var requiredFiles = []string{"/init", "/etc/initrd-release", "/usr/bin/luna-install"}
+var requiredFiles = []string{"/init", "/etc/initrd-release"}
 
 // checkInitrd unpacks an initrd as a node does, and verifies that it has the required files. scratch is
 // the name of a new directory, which the caller removes.

@@ -1,5 +1,5 @@
 // Package initrd finds the kernels of a tree, and builds the complete initrd with the dracut of the tree.
 //
-// dracut runs isolated from the head: see package sandbox. The dracut module 95luna and luna-install are added during the
+// dracut runs isolated from the head: see package sandbox. The dracut module 95luna is added during the
 // build, so the image needs no files of Luna.
 package initrd

@@ -47,7 +47,6 @@ var (
 type InitrdSpec struct {
 	Tree          string // the tree of the image, which is not changed
 	KernelVersion string // a version returned by [Kernels]
-	Installer     string // the static binary luna-install
 	// CA has PEM certificates that luna-install trusts, in addition to the authorities in the image.
 	CA  string
 	Out string // the file to create or replace, outside of the tree
@@ -76,7 +75,7 @@ func (spec InitrdSpec) observer() sandbox.Observer {
 	return spec.Inputs
 }
 
-// BuildInitrd builds an initrd with the dracut of the tree. Started with root=luna, the initrd runs luna-install. The same
+// BuildInitrd builds an initrd with the dracut of the tree. Started with root=luna, the initrd runs the luna-install that a head has appended. The same
 // specification results in the same bytes. The programs of the tree run isolated from this machine. The tree's
 // configuration of dracut has no effect, because it is for the initrd of the image's own system.
 //
@@ -230,7 +229,7 @@ func (spec InitrdSpec) kernel() (Kernel, error) {
 // itself, and would build an initrd that loads no drivers. Without add_confdir, dracut 106 reads /*.conf as its configuration.
 const dracutConf = "udevdir=/usr/lib/udev\n[ -d $udevdir/rules.d ] || udevdir=/lib/udev\nadd_confdir=/etc/dracut.conf.d\n"
 
-// installModule writes the dracut module of luna into the upper directory of the overlay, with its input: luna-install,
+// installModule writes the dracut module of luna into the upper directory of the overlay, with its input:
 // the certificates, the lists of drivers, and the configuration of modprobe.
 func (spec InitrdSpec) installModule(upper string, drivers *kmod.Kernel) error {
 	module := filepath.Join(upper, moduleDir)
@@ -249,7 +248,6 @@ func (spec InitrdSpec) installModule(upper string, drivers *kmod.Kernel) error {
 		os.WriteFile(filepath.Join(module, "drivers.added"), []byte(strings.Join(spec.AddDrivers, "\n")+"\n"), 0o644),
 		os.WriteFile(filepath.Join(module, "drivers.selected"), []byte(strings.Join(spec.drivers(drivers), "\n")+"\n"), 0o644),
 		os.WriteFile(filepath.Join(module, "ca.pem"), []byte(spec.CA), 0o644),
-		copyFile(spec.Installer, filepath.Join(module, "luna-install"), 0o755),
 	)
 	for name, content := range drivers.Config {
 		err = errors.Join(err, os.WriteFile(filepath.Join(module, "modprobe.d", name), content, 0o644))

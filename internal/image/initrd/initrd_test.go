@@ -19,6 +19,7 @@ import (
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/image/inputs"
+	"github.com/clustervision/luna/smallinitrd"
 	"github.com/clustervision/luna/test/lab"
 )
 
@@ -35,7 +36,7 @@ func TestInitrdOfDebian(t *testing.T) {
 	tree := imagetest.Overlay(t, debian)
 	var log bytes.Buffer
 	spec := initrd.InitrdSpec{
-		Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"),
+		Tree: tree, KernelVersion: kernel, Out: filepath.Join(t.TempDir(), "initrd"),
 		WorkDir: t.TempDir(), AddDrivers: []string{"cuse"}, Log: &log,
 	}
 	start := time.Now()
@@ -81,16 +82,14 @@ func TestInitrdOfDebian(t *testing.T) {
 
 	copied := imagetest.Overlay(t, debian)
 	must(t, os.WriteFile(filepath.Join(copied, "boot/initrd"), first, 0o600))
-	installer, err := os.ReadFile(filepath.Join(unpacked, "usr/bin/luna-install"))
-	must(t, err)
-	if found, err := initrd.ReadInstaller(t.Context(), copied, filepath.Join(copied, "boot/initrd"), t.TempDir()); !bytes.Equal(found, installer) || err != nil {
-		t.Errorf("ReadInstaller: %d bytes, want %d: %v", len(found), len(installer), err)
+	if starts, err := initrd.StartsInstaller(t.Context(), copied, filepath.Join(copied, "boot/initrd"), t.TempDir()); !starts || err != nil {
+		t.Errorf("StartsInstaller: %v, %v", starts, err)
 	}
 	builtin, err := os.ReadFile(filepath.Join(tree, "lib/modules", kernel, "modules.builtin"))
 	must(t, err)
 	content := string(builtin) + run(t, "sh", "-c", "zstd -dcq "+spec.Out+" | cpio -t --quiet")
 	for _, want := range []string{
-		"usr/bin/luna-install", "/hooks/pre-mount/99-luna-premount.sh", "/hooks/cmdline/99-luna-parse.sh", "/virtio_net.ko",
+		"/hooks/pre-mount/99-luna-premount.sh", "/hooks/cmdline/99-luna-parse.sh", "/virtio_net.ko",
 		"/cuse.ko", "/ext4.ko", "/overlay.ko", "/squashfs.ko", "/nvme.ko", "/mkfs.ext4", "/99-default.link", "/wipefs",
 		"usr/local/sbin/sfdisk",
 	} {
@@ -171,9 +170,14 @@ func TestInitrdBoots(t *testing.T) {
 	kernel := kernels[slices.IndexFunc(kernels, func(k initrd.Kernel) bool { return k.Version == version })]
 	file := filepath.Join(t.TempDir(), "initrd")
 	must(t, initrd.BuildInitrd(t.Context(), initrd.InitrdSpec{
-		Tree: tree, KernelVersion: version, Installer: imagetest.DummyInstaller(t), Out: file,
+		Tree: tree, KernelVersion: version, Out: file,
 	}))
 	checkSiteInitrd(t, file, version)
+	installer, err := smallinitrd.InstallerArchive(imagetest.DummyInstaller(t), true)
+	must(t, err)
+	built, err := os.ReadFile(file)
+	must(t, err)
+	must(t, os.WriteFile(file, append(built, installer...), 0o600))
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
 	disk := filepath.Join(t.TempDir(), "disk")
@@ -208,7 +212,6 @@ func TestInitrdBoots(t *testing.T) {
 }
 
 func TestInitrdErrors(t *testing.T) {
-	installer := imagetest.DummyInstaller(t)
 	needRoot(t)
 	full := []string{
 		"lib -> usr/lib", "usr/lib/modules/1/vmlinuz", "usr/lib/modules/1/modules.dep", "usr/bin/dracut", "usr/bin/bash", "usr/bin/cpio",
@@ -237,7 +240,7 @@ func TestInitrdErrors(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			out := t.TempDir()
-			spec := initrd.InitrdSpec{Tree: imagetest.Plant(t, tt.files...), KernelVersion: "1", Installer: installer, Out: filepath.Join(out, "initrd"), WorkDir: t.TempDir()}
+			spec := initrd.InitrdSpec{Tree: imagetest.Plant(t, tt.files...), KernelVersion: "1", Out: filepath.Join(out, "initrd"), WorkDir: t.TempDir()}
 			if tt.change != nil {
 				tt.change(&spec)
 			}
@@ -259,7 +262,7 @@ func TestInitrdOnAFullDisk(t *testing.T) {
 	must(t, unix.Mount("tmpfs", work, "tmpfs", 0, "size=9m"))
 	t.Cleanup(func() { must(t, unix.Unmount(work, 0)) })
 	err := initrd.BuildInitrd(t.Context(), initrd.InitrdSpec{
-		Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: work,
+		Tree: tree, KernelVersion: kernel, Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: work,
 	})
 	if !errors.Is(err, unix.ENOSPC) || !strings.Contains(err.Error(), "no space left in "+work+", the directory for temporary files") || strings.Contains(err.Error(), "depmod") {
 		t.Errorf("got %v, want no space left in %s and nothing else", err, work)
@@ -275,7 +278,7 @@ func TestInitrdWithMissingModules(t *testing.T) {
 	tree, kernel := imagetest.DebianTreeWith(t, "ext4", "xfs")
 	var warnings []string
 	spec := initrd.InitrdSpec{
-		Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: t.TempDir(),
+		Tree: tree, KernelVersion: kernel, Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: t.TempDir(),
 		AddModules: []string{"nosuch", "lvm", "bash"}, // the tree has the module lvm, but not its programs
 		AddDrivers: []string{"mlx_en", "virtio-net", "ext4.ko", "igb_uio", "fs-xfs", "af_packet", "net-pf-17", "=drivers/net", "=drivers/nosuch"},
 		Warn:       func(w string) { warnings = append(warnings, w) },

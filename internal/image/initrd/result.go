@@ -84,19 +84,6 @@ func copyCompressed(w io.Writer, in io.Reader) error {
 	return errors.Join(err, out.Close(), buffered.Flush())
 }
 
-// copyFile copies a file to disk.
-func copyFile(from, to string, mode os.FileMode) error {
-	in, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	return writeFile(to, mode, func(w io.Writer) error {
-		_, err := io.Copy(w, in)
-		return err
-	})
-}
-
 // writeFile writes a file to disk.
 func writeFile(to string, mode os.FileMode, write func(io.Writer) error) error {
 	out, err := os.OpenFile(to, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, mode)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/clustervision/luna/internal/image/sandbox"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // OwnInitrd returns the path of the initrd that the image's own tools have built for a kernel version.
@@ -25,42 +26,28 @@ func OwnInitrd(tree, version string) (string, error) {
 		filepath.Clean(tree), version)
 }
 
-// HasInstaller reports whether an initrd of the tree contains luna-install. Nodes that boot an initrd without
-// luna-install are not installed. HasInstaller runs the lsinitrd of the tree, which is a part of dracut. Temporary
-// files are in workDir.
-func HasInstaller(ctx context.Context, tree, initrd, workDir string) (bool, error) {
-	program, err := ReadInstaller(ctx, tree, initrd, workDir)
-	return len(program) > 0, err
-}
+// installerUse matches the hook of the dracut module of Luna, or the link to the installer in an initrd without dracut.
+var installerUse = lazyregexp.New(`luna-premount\.sh|usr/bin/luna-install`)
 
-// ReadInstaller is like [HasInstaller], but returns the content of luna-install, or nil.
-func ReadInstaller(ctx context.Context, tree, initrd, workDir string) ([]byte, error) {
-	const installer = "usr/bin/luna-install"
-	list, err := lsinitrd(ctx, tree, initrd, workDir)
-	if err != nil || !bytes.Contains(list, []byte(" "+installer+"\n")) {
-		return nil, err
-	}
-	return lsinitrd(ctx, tree, initrd, workDir, installer)
-}
-
-// lsinitrd returns the content of files in an initrd. Without files, lsinitrd returns the list of all files.
-func lsinitrd(ctx context.Context, tree, initrd, workDir string, files ...string) ([]byte, error) {
+// StartsInstaller reports whether an initrd of the tree starts luna-install. Nodes that boot another initrd are not installed.
+// StartsInstaller runs the lsinitrd of the tree, which is a part of dracut. Temporary files are in workDir.
+func StartsInstaller(ctx context.Context, tree, initrd, workDir string) (bool, error) {
 	program := sandbox.CommandIn(tree, sandbox.BuildPath, "lsinitrd")
 	if program == "" {
-		return nil, nil // only dracut adds luna-install to an initrd
+		return false, nil // only dracut adds the module of Luna to an initrd
 	}
 	rel, err := filepath.Rel(tree, initrd)
 	if err != nil {
-		return nil, err
+		return false, err
 	}
 	work, err := os.MkdirTemp(workDir, workPrefix)
 	if err != nil {
-		return nil, err
+		return false, err
 	}
 	defer os.RemoveAll(work)
 	var out bytes.Buffer
-	if err := isolated(tree, work).Run(ctx, &out, append([]string{program, "/" + rel}, files...)...); err != nil {
-		return nil, fmt.Errorf("list the content of the initrd '%s': %w%s", initrd, err, lastWords(out.String()))
+	if err := isolated(tree, work).Run(ctx, &out, program, "/"+rel); err != nil {
+		return false, fmt.Errorf("list the content of the initrd '%s': %w%s", initrd, err, lastWords(out.String()))
 	}
-	return out.Bytes(), nil
+	return installerUse.Match(out.Bytes()), nil
 }

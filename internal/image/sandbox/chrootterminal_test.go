@@ -150,8 +150,8 @@ func ownInitrd(t *testing.T, tree, kernel string) {
 	}
 	file, err := initrd.OwnInitrd(tree, kernel)
 	must(t, err)
-	if found, err := initrd.HasInstaller(t.Context(), tree, file, t.TempDir()); found || err != nil {
-		t.Errorf("HasInstaller of the image's own initrd: %v, %v", found, err)
+	if found, err := initrd.StartsInstaller(t.Context(), tree, file, t.TempDir()); found || err != nil {
+		t.Errorf("StartsInstaller of the image's own initrd: %v, %v", found, err)
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package excerpt describes content that consists of ranges of one file and of bytes in memory, such as the initrd for one node. It
+// Package excerpt describes content that consists of ranges of files and of bytes in memory, such as the initrd for one node. It
 // sends the ranges with sendfile(2).
 package excerpt
 
@@ -8,15 +8,19 @@ import "slices"
 type Parts []part
 
 type part struct {
-	data   []byte // nil: the part is in the file
+	data   []byte // nil: the part is in a file
+	file   int    // counts from 0
 	offset int64  // in the file
 	size   int64
 }
 
-// Range returns a range of the file.
+// Range returns a range of the first file.
 func Range(offset, size int64) Parts { return Parts{{offset: offset, size: size}} }
 
-// Bytes returns bytes that are not in the file.
+// Whole returns the whole of a further file.
+func Whole(file int, size int64) Parts { return Parts{{file: file, size: size}} }
+
+// Bytes returns bytes that are not in a file.
 func Bytes(data []byte) Parts { return Parts{{data: data, size: int64(len(data))}} }
 
 // Join concatenates parts. It merges adjacent ranges, because each part costs a system call and a packet.
@@ -33,7 +37,7 @@ func Join(all ...Parts) (joined Parts) {
 }
 
 func (p part) continues(previous part) bool {
-	inFile := p.data == nil && previous.data == nil
+	inFile := p.data == nil && previous.data == nil && p.file == previous.file
 	return inFile && p.offset == previous.offset+previous.size
 }
 
@@ -56,7 +60,7 @@ func (all Parts) at(position, limit int64) part {
 		if p.data != nil {
 			return part{data: p.data[position:][:size], size: size}
 		}
-		return part{offset: p.offset + position, size: size}
+		return part{file: p.file, offset: p.offset + position, size: size}
 	}
 	return part{}
 }

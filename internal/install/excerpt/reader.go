@@ -5,14 +5,14 @@ import (
 	"io"
 )
 
-// Reader returns the content of the parts, with the ranges from a file.
-func (all Parts) Reader(file io.ReaderAt) *io.SectionReader {
-	return io.NewSectionReader(content{all, file}, 0, all.Size())
+// Reader returns the content of the parts, with the ranges from the files.
+func (all Parts) Reader(files ...io.ReaderAt) *io.SectionReader {
+	return io.NewSectionReader(content{all, files}, 0, all.Size())
 }
 
 type content struct {
 	parts Parts
-	file  io.ReaderAt
+	files []io.ReaderAt
 }
 
 // ReadAt relies on its SectionReader, which reads nothing after the last part.
@@ -23,7 +23,7 @@ func (c content) ReadAt(b []byte, position int64) (done int, _ error) {
 			done += copy(b[done:], p.data)
 			continue
 		}
-		n, err := c.file.ReadAt(b[done:][:p.size], p.offset)
+		n, err := c.files[p.file].ReadAt(b[done:][:p.size], p.offset)
 		done += n
 		if int64(n) < p.size {
 			return done, unexpected(err)

@@ -1,23 +1,35 @@
 package excerpt
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"os"
 )
 
-// File is an excerpt of an open file.
+// File is an excerpt of open files.
 type File struct {
 	*io.SectionReader
 	parts Parts
-	file  *os.File
+	files []*os.File
 }
 
-// Open returns the excerpt of a file. The result owns the file and its position.
-func (all Parts) Open(file *os.File) *File { return &File{all.Reader(file), all, file} }
+// Open returns the excerpt of the files. The result owns the files and their positions.
+func (all Parts) Open(files ...*os.File) *File {
+	var readers []io.ReaderAt
+	for _, file := range files {
+		readers = append(readers, file)
+	}
+	return &File{all.Reader(readers...), all, files}
+}
 
-// Close closes the file.
-func (f *File) Close() error { return f.file.Close() }
+// Close closes the files.
+func (f *File) Close() (err error) {
+	for _, file := range f.files {
+		err = errors.Join(err, file.Close())
+	}
+	return err
+}
 
 // sendNext writes up to limit bytes of the next part. The result is 0 after the last part.
 func (f *File) sendNext(w io.Writer, limit int64) (int64, error) {
@@ -32,10 +44,10 @@ func (f *File) send(w io.Writer, p part) (int64, error) {
 		n, err := w.Write(p.data)
 		return int64(n), err
 	}
-	if _, err := f.file.Seek(p.offset, io.SeekStart); err != nil {
+	if _, err := f.files[p.file].Seek(p.offset, io.SeekStart); err != nil {
 		return 0, err
 	}
-	n, err := io.CopyN(w, f.file, p.size)
+	n, err := io.CopyN(w, f.files[p.file], p.size)
 	return n, unexpected(err)
 }
 

@@ -1,25 +1,29 @@
 package plan
 
 import (
+	"strconv"
+
 	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // TokenFile is the path of the boot token in the initrd.
 const TokenFile = "/luna.token"
 
-// InstallerMark lists the features of the installer of this release: see boot/planfeature.go. Heads find the text in the
-// program luna-install.
-const InstallerMark = "luna-install features: base small-initrd identity search mtu gateway6 links routes router root-type ntp torrent setup compressed-root keep-ipmi disks disk-orders disk-record microcode account-dates disk-others other-macs bmc-vlan mac\n"
+// InstallerMark names the format of the release of the installer. It is the User-Agent of its requests, so heads also find the text in
+// the program luna-install.
+const InstallerMark = "luna-install (format 12)"
 
-// FeatureTorrent is the feature of an installer that can use Plan.TorrentIF.
-const FeatureTorrent = "torrent"
+var installerMarkRE = lazyregexp.New(`luna-install \(format (\d+)\)`)
 
-// FeatureCompressedRoot is the feature of an installer that can mount Plan.CompressedRoot.
-const FeatureCompressedRoot = "compressed-root"
-
-// FeatureMAC is the feature of an installer that looks for the card in Plan.MAC. It is a second defence behind the boot token, so
-// no node needs it, and nothing warns about an installer without it.
-const FeatureMAC = "mac"
+// InstallerFormat returns the format in the InstallerMark of a User-Agent or a program. Installers up to release 2.2.0 have none, and
+// the result is 0.
+func InstallerFormat(text []byte) (format int) {
+	if mark := installerMarkRE.FindSubmatch(text); mark != nil {
+		format, _ = strconv.Atoi(string(mark[1]))
+	}
+	return format
+}
 
 // KernelOption returns the value of an option in a kernel command line, or "". The last value counts, as in the kernel.
 func KernelOption(line, name string) string { return kernopts.Value(line, name) }

@@ -1,14 +1,10 @@
 package plan
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
-
-// FeatureDates is the feature of an installer that writes Account.Dates.
-const FeatureDates = "account-dates"
 
 // Day returns the number of a day in /etc/shadow.
 func Day(t time.Time) int { return int(t.Unix() / (24 * 60 * 60)) }
@@ -25,20 +21,4 @@ func (a Account) HasEnded(now time.Time) bool {
 	}
 	last, maxAge, inactive, expire := number(0), number(2), number(4), number(5)
 	return expire >= 0 && Day(now) >= expire || last > 0 && maxAge >= 0 && inactive >= 0 && Day(now) > last+maxAge+inactive
-}
-
-// HasDates reports whether the account or its password expires.
-func (a Account) HasDates() bool { return a.Dates != "" }
-
-// LockEnded returns the accounts for a program that ignores Dates. The accounts that have ended permit no login.
-func LockEnded(accounts []Account, now time.Time) []Account {
-	accounts = slices.Clone(accounts)
-	for i := range accounts {
-		if a := &accounts[i]; a.HasDates() && a.HasEnded(now) {
-			a.Password = "*"
-			a.SSHKeys = nil
-			a.Shell = "/sbin/nologin"
-		}
-	}
-	return accounts
 }

@@ -5,15 +5,6 @@ import (
 	"slices"
 )
 
-// FeatureDisks is the feature of an installer that can prepare Plan.Disks.
-const FeatureDisks = "disks"
-
-// FeatureDiskRecord is the feature of an installer that records a finished installation and its order on the disks.
-const FeatureDiskRecord = "disk-record"
-
-// FeatureEraseOthers is the feature of an installer that can erase the kept file systems of another owner alone.
-const FeatureEraseOthers = "disk-others"
-
 // Disks are the declared disks of a node.
 type Disks struct {
 	Sets []DiskSet `json:"sets"`

@@ -12,7 +12,7 @@ import (
 const Version = 1
 
 // Plan contains everything that luna-install needs to install a node. The node fetches the plan from a head with its
-// boot token. An installer ignores unknown fields, so each new field needs a new entry in boot/planfeature.go.
+// boot token. Heads answer no installer that is older than the format of the cluster, so a field of a new format is never ignored.
 type Plan Of[Artifact, Interface, BMC, Identity]
 
 // Of has the fields of Plan. The parameters let package boot declare the same plan with its own public types.
@@ -40,14 +40,14 @@ type Of[Artifact, Interface, BMC, Identity any] struct {
 	PostScript string    `json:"postscript"`
 	// Setup can contain secret files and the hashes of passwords. Nil: the node has no files and no accounts.
 	Setup *Setup `json:"setup,omitempty"`
-	// RootType is RootTmpfs, RootDisk or RootScript. "" means RootScript. With RootTmpfs, PartScript is only for older installers.
+	// RootType is RootTmpfs, RootDisk or RootScript. "" means RootScript. With RootTmpfs, PartScript does not run.
 	RootType string `json:"root_type,omitempty"`
 	// CompressedRoot has the files of Root as a squashfs. If it is not nil, the node mounts the squashfs under a tmpfs, and
 	// does not need Root.
 	CompressedRoot *Artifact `json:"compressed_root,omitempty"`
 	// Disks are the declared disks. Nil: the installer touches no disk.
 	Disks *Disks `json:"disks,omitempty"`
-	// DefaultPostScript means that PostScript is only for older installers, because the installer does the same work.
+	// DefaultPostScript means that PostScript does not run, because the installer does the same work.
 	DefaultPostScript bool `json:"default_postscript,omitempty"`
 	// TorrentIF is the interface for the transfer of the image. "": the boot interface.
 	TorrentIF string `json:"torrent_if,omitempty"`
@@ -56,10 +56,8 @@ type Of[Artifact, Interface, BMC, Identity any] struct {
 	// Microcode has the CPUs for which the heads select the microcode of the next boot. "": all CPUs.
 	Microcode string `json:"microcode,omitempty"`
 	// MAC is the card that identifies the machine of the node. Only this machine may follow Disks, PreScript and PartScript.
-	// "": the node has no MAC address, or the head is from release 2.1.0 or earlier.
+	// "": the node has no MAC address.
 	MAC string `json:"mac,omitempty"`
-	// SeedSeconds limits the uploads after the download. Only the installer of release e94f7f4 gets the field.
-	SeedSeconds int `json:"seed_seconds,omitempty"`
 }
 
 // The places of the root file system.
@@ -113,7 +111,6 @@ type Interface struct {
 	Gateway6  netip.Addr     `json:"gateway6,omitzero"` // IPv6 router for the default route
 	DNS       []netip.Addr   `json:"dns,omitempty"`
 	Search    []string       `json:"search,omitempty"` // search domains of the resolver
-	Domain    string         `json:"domain,omitempty"` // first search domain, only for the installer of release e94f7f4
 	MTU       int            `json:"mtu,omitempty"`    // in bytes; 0: the default of the driver
 	Params    string         `json:"params,omitempty"` // lines of the administrator for the configuration file of the interface
 

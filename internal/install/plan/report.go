@@ -16,7 +16,7 @@ type ReportOf[BMCLogin any] struct {
 	// Problems lists the faults that did not stop the installation, for example failed commands of scripts or a BMC
 	// that could not be configured.
 	Problems []string `json:"problems,omitempty"`
-	// Topics has the kind and the subject for each entry of Problems. Installers up to release 2.0.0 send none.
+	// Topics has the kind and the subject for each entry of Problems.
 	Topics []problem.Topic `json:"topics,omitempty"`
 	// BMC is the login that the installation has written into the BMC. Later reports repeat the login, because a
 	// report can be lost. Nil: the BMC was not configured.

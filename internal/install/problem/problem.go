@@ -22,7 +22,7 @@ const (
 	Home           Kind = "home"      // the user, or the path of a former home
 	Keys           Kind = "keys"      // the user, or the path of a former key file
 	Reload         Kind = "reload"    // the command
-	Setup          Kind = "setup"     // of files and accounts as a whole: the missing feature, if the installer is too old
+	Setup          Kind = "setup"     // of files and accounts as a whole
 	Command        Kind = "command"   // see OfCommand
 	Interface      Kind = "interface" // see OfInterface
 	MaskedNetwork  Kind = "masked-network"
@@ -40,7 +40,7 @@ const (
 	Disks        Kind = "disks"
 	BootLoader   Kind = "boot-loader"
 	Localhost    Kind = "localhost"
-	OldInstaller Kind = "old-installer"
+	OldInstaller Kind = "old-installer" // only in boots that earlier releases have stored
 )
 
 // The subjects of the kind SELinux.

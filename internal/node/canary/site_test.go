@@ -103,7 +103,7 @@ func (s *site) pack(image string) {
 	file := inventory.Artifact{SHA256: strings.Repeat(id, 4), Size: 1, Descriptor: []byte("{}")}
 	v := inventory.ImageVersion{ID: id, Created: s.now, KernVer: "6.1", Root: file, Kernel: file, Initrd: file, SmallInitrd: file, CompressedRoot: file}
 	v.TokenInInitrd = true
-	v.Features = strings.Fields(strings.TrimPrefix(plan.InstallerMark, "luna-install features:"))
+	v.Compression = inventory.CompressionGzip
 	s.do(inventory.PublishVersion{OSImage: image, Head: "h1", Version: v})
 }
 

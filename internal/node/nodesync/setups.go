@@ -2,7 +2,6 @@ package nodesync
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"net/netip"
 	"reflect"
@@ -143,17 +142,7 @@ func Locate(inv *inventory.Inventory, n *inventory.Node) NodeSetup {
 		node.HostKeys = append(node.HostKeys, key.Public)
 	}
 	node.Address = PresentAddress(inv, n)
-	var version *inventory.ImageVersion
-	if g, ok := inv.GroupByID(n.Group); ok {
-		version, _ = inv.WantedVersion(g, n) // nil after an error
-	}
-	if s, ok := inv.Status(n.ID); ok {
-		if running, ok := inv.Version(cmp.Or(s.Installed, s.Version)); ok {
-			version = running
-		}
-	}
-	// An installer that has its token in the initrd writes the identity. Later installers also list their features.
-	node.ImageKeys = !derived || version != nil && !version.TokenInInitrd && !slices.Contains(version.Features, "identity")
+	node.ImageKeys = !derived
 	return node
 }
 

@@ -33,6 +33,12 @@ type Path struct {
 // initrd has no driver for the network card in the request.
 func (p Path) StartsSmall() bool { return p.Initrd == Small || p.Initrd == SmallComplete }
 
+// HasSmallInitrd reports whether nodes can boot the small initrd of a version. That of release 033978d, whose versions have neither
+// features nor a compression, lacks the descriptions of the drivers.
+func HasSmallInitrd(v *inventory.ImageVersion) bool {
+	return v.SmallInitrd.SHA256 != "" && (v.Features != nil || v.Compression != "")
+}
+
 // Of returns the path for a boot of a node. v is a version of the osimage of the node.
 func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) Path {
 	if n.LocalBoot {
@@ -50,12 +56,14 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	options := inv.KernelOptions(g, n)
 	status, hasStatus := inv.Status(n.ID)
 	switch option := optionForComplete(options); {
-	case v.SmallInitrd.SHA256 == "" && !v.TokenInInitrd:
+	case !v.TokenInInitrd:
 		return Path{Initrd: Copied, Reason: fmt.Sprintf("version %s was built with --copy-boot, or by an early release of Luna", v.ID)}
 	case n.Service:
 		return Path{Initrd: Complete, Reason: shell}
 	case v.SmallInitrd.SHA256 == "":
 		return Path{Initrd: Complete, Reason: fmt.Sprintf("version %s has no small initrd; 'luna osimage build %s' prints the reason", v.ID, image.Name)}
+	case !HasSmallInitrd(v):
+		return Path{Initrd: Complete, Reason: fmt.Sprintf("an early release of Luna has built the small initrd of version %s", v.ID)}
 	case option != "":
 		return Path{Initrd: Complete, Reason: ownerOf(option, image, g, n) + " has the kernel option " + option}
 	case hasStatus && status.CompleteInitrd == v.ID:
@@ -64,7 +72,7 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 		return Path{Initrd: Complete, Reason: "the installer has not started since the last boot script"}
 	case shell != "":
 		return Path{Initrd: SmallComplete, Reason: shell}
-	case usesTorrentIF(inv, g, n, v) && !v.NoShell:
+	case usesTorrentIF(inv, g, n) && !v.NoShell:
 		return Path{Initrd: SmallComplete, Reason: fmt.Sprintf("group '%s' needs the driver of its torrent_if %s", g.Name, *g.TorrentIF)}
 	case IsCompressed(g, v):
 		return Path{Initrd: Small, Reason: "the root is compressed, and no script runs"}

@@ -1,7 +1,6 @@
 package bootpath
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,7 +21,7 @@ type site struct {
 func newSite() *site {
 	s := &site{
 		image:   inventory.OSImage{ID: 1, Name: "debian"},
-		version: inventory.ImageVersion{ID: "v1", Image: 1, TokenInInitrd: true, SmallInitrd: inventory.Artifact{SHA256: "ab"}},
+		version: inventory.ImageVersion{ID: "v1", Image: 1, TokenInInitrd: true, SmallInitrd: inventory.Artifact{SHA256: "ab"}, Compression: "gzip"},
 		group:   inventory.Group{ID: 2, Name: "compute", OSImage: 1},
 		node:    inventory.Node{ID: 3, Name: "node001", Group: 2},
 		status:  inventory.Status{Node: 3},
@@ -47,6 +46,7 @@ func TestOf(t *testing.T) {
 		change         func(*site)
 		initrd, reason string
 	}{
+		{"small initrd of release 033978d", func(s *site) { s.version.Compression = "" }, Complete, "an early release"},
 		{"new group", func(*site) {}, Small, "the root is a tmpfs"},
 		{"defaults from an editor", func(s *site) { *s.group.PostScript = strings.ReplaceAll(*s.group.PostScript+"\n", "\n", "\r\n") }, Small, "tmpfs"},
 		{"tmpfs with any partscript", func(s *site) { s.group.Root, s.group.PartScript = new("tmpfs"), new("# memory\nfalse") }, Small, "tmpfs"},
@@ -89,8 +89,8 @@ func TestOf(t *testing.T) {
 	}
 }
 
-// An older installer ignores the root in the plan, so the scripts in the plan must have the same effect.
-func TestScriptsForOlderInstallers(t *testing.T) {
+// The install script for people shows the default scripts in place of the work of the installer.
+func TestDefaultScriptsInThePlan(t *testing.T) {
 	s := newSite()
 	s.group.Root, s.group.PartScript = new("tmpfs"), new("mkfs /dev/sda")
 	p := Work(&s.group)
@@ -99,11 +99,6 @@ func TestScriptsForOlderInstallers(t *testing.T) {
 	}
 	if !SkipsPartScript(s.group.GroupSettings) || SkipsPartScript(newSite().group.GroupSettings) {
 		t.Error("only an own partscript is skipped")
-	}
-	// An older head sends no root.
-	p.RootType, p.DefaultPostScript = "", false
-	if got := p.Scripts().Names(); !slices.Equal(got, []string{"partscript", "postscript"}) {
-		t.Errorf("the plan of an older head runs %q", got)
 	}
 }
 

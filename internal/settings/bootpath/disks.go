@@ -81,18 +81,7 @@ func Disks(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersio
 	d.Moved = d.Used && s.Disks.MAC != n.MAC
 	d.Guarded = MayHaveSystem(s, g) && !d.Installed && !order.Replaces()
 	d.Doubtful = order.Order > 0 && (order.Order <= s.Disks.Doubted || lacksResult(s) && order.Order <= s.Disks.ClosingOrder)
-	d.Doubtful = d.Doubtful || order.Wipe && !order.EraseKept && fallsBackToOldInstaller(inv, g, n, v)
 	return d
-}
-
-// fallsBackToOldInstaller reports whether a node gets a version with an old installer in place of a failed one. With --wipe, that
-// installer erases more, and no command has announced this.
-func fallsBackToOldInstaller(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node, v *inventory.ImageVersion) bool {
-	if slices.Contains(v.Features, plan.FeatureDiskRecord) {
-		return false
-	}
-	target, err := inv.TargetVersion(g, n)
-	return err == nil && slices.Contains(target.Features, plan.FeatureDiskRecord)
 }
 
 // MayHaveSystem reports whether the disks of a node in the group may have a finished installation.

@@ -10,8 +10,8 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// A new group has the partscript and the postscript of Luna 1.2, because programs read these fields and older installers run
-// them. A script that still has its default value counts as not set. No code examines the commands in a script.
+// A new group has the partscript and the postscript of Luna 1.2, because programs read these
+// fields. A script that still has its default value counts as not set. No code examines the commands in a script.
 
 // Root returns where the nodes of a group have their root file system: plan.RootTmpfs, plan.RootCompressed, plan.RootDisk
 // or plan.RootScript. The state machine has its own copy of this rule, which decides when orders for disks end.

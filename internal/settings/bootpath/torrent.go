@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -40,10 +39,10 @@ func Torrent(inv *inventory.Inventory, g *inventory.Group) (used bool, problem s
 	return false, "is in a network in which no head has an address"
 }
 
-// usesTorrentIF reports whether the installer in a version configures the torrent_if of a node.
-func usesTorrentIF(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node, v *inventory.ImageVersion) bool {
+// usesTorrentIF reports whether the installer configures the torrent_if of a node.
+func usesTorrentIF(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) bool {
 	used, _ := Torrent(inv, g)
-	if !used || !slices.Contains(v.Features, plan.FeatureTorrent) {
+	if !used {
 		return false
 	}
 	i, _ := g.Interface(*g.TorrentIF)

@@ -17,7 +17,6 @@ import (
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/internal/settings/erasure"
-	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -57,7 +56,6 @@ type world struct {
 // effect is what an installer would erase. The test reads it from the plan of a node, and shares no rule with the product.
 type effect struct {
 	order, machine, disks, script string
-	othersKept                    bool // an old installer takes the kept data of others for foreign data
 }
 
 func (w *world) effects() map[string]effect {
@@ -69,11 +67,7 @@ func (w *world) effects() map[string]effect {
 		switch d := p.Disks; {
 		case err != nil, n.LocalBoot:
 		case d != nil && d.Order > 0 && !d.KeepSystem:
-			v, _ := inv.Version(p.ImageVersion)
-			isOld := !slices.Contains(v.Features, plan.FeatureDiskRecord)
-			all[n.Name] = effect{
-				order: fmt.Sprint(d.Wipe, d.EraseOthers, d.EraseKept, d.Erase), machine: string(n.MAC), disks: fmt.Sprint(d.Sets), othersKept: isOld && d.Wipe && !d.EraseKept,
-			}
+			all[n.Name] = effect{order: fmt.Sprint(d.Wipe, d.EraseOthers, d.EraseKept, d.Erase), machine: string(n.MAC), disks: fmt.Sprint(d.Sets)}
 		case runsScript(g) && (w.hasData[n.ID] || w.exposed[n.ID]):
 			all[n.Name] = effect{machine: string(n.MAC), script: p.PartScript}
 		}
@@ -113,14 +107,9 @@ func document(format string, args ...any) inventory.Command {
 
 func pick[T any](w *world, from ...T) T { return rapid.SampledFrom(from).Draw(w.t, "choice") }
 
-func (w *world) pack(isOld bool) inventory.Command {
+func (w *world) pack() inventory.Command {
 	file := inventory.Artifact{SHA256: strings.Repeat("0", 64), Size: 1, Descriptor: []byte("{}")}
 	v := inventory.ImageVersion{ID: fmt.Sprintf("%016x", len(w.versions)), Created: w.now, Root: file, Kernel: file, Initrd: file, TokenInInitrd: true}
-	v.Features = boot.InstallerFeatures([]byte(boot.InstallerMark))
-	if isOld {
-		newer := []string{plan.FeatureDiskRecord, plan.FeatureEraseOthers, "disk-orders"}
-		v.Features = slices.DeleteFunc(v.Features, func(f string) bool { return slices.Contains(newer, f) })
-	}
 	w.versions = append(w.versions, v.ID)
 	return inventory.PublishVersion{OSImage: "o", Head: head.Name, Version: v}
 }
@@ -165,7 +154,7 @@ func (w *world) command(kind string) inventory.Command {
 	case "rollback":
 		return document(`{"osimages": {"o": {"withdrawn+": %q}}}`, pick(w, w.versions[1:]...))
 	case "pack":
-		return w.pack(pick(w, false, true))
+		return w.pack()
 	case "delete":
 		return kit.Delete("node", name)
 	case "recover":
@@ -206,13 +195,12 @@ func (w *world) step(kind string) {
 		isAbout := func(text string) bool { return strings.Contains(text, name) || strings.Contains(text, "n[1-2]") }
 		about := strings.Join(slices.DeleteFunc(slices.Clone(said), func(text string) bool { return !isAbout(text) }), "\n")
 		is, erases := later[name]
-		_, isOrder := c.(inventory.ReinstallNodes)
 		switch {
 		case erases && !slices.Contains(listed, name):
 			w.t.Fatalf("the status does not list %s with %+v", name, is)
 		case is == earlier[name]:
 			continue
-		case about == "", erases && !strings.Contains(about, "erases"), is.othersKept && !isOrder && !strings.Contains(about, released.OtherOwner):
+		case about == "", erases && !strings.Contains(about, "erases"):
 			w.t.Fatalf("%s changes the erasure on %s from %+v to %+v, but says %q", kind, name, earlier[name], is, said)
 		}
 		w.seen[kind]++
@@ -232,7 +220,7 @@ func TestEachChangeOfAnErasureIsAnnounced(t *testing.T) {
 			inventory.InitCluster{Cluster: inventory.Cluster{UUID: "c", ClusterSettings: settings, Secrets: secrets}, Head: head},
 			document(`{"osimages": {"o": {"path": "/o"}}, "groups": {"a": {"osimage": "o", %s}, "b": {"osimage": "o", %s}},
 				"nodes": {"n1": {"group": "a", "mac": "52:54:00:00:00:01"}, "n2": {"group": "b", "mac": "52:54:00:00:00:02"}}}`, groupChanges[4], groupChanges[0]),
-			w.pack(true), w.pack(false),
+			w.pack(), w.pack(),
 		} {
 			if !w.commit(c) {
 				t.Fatalf("%T is refused", c)
@@ -246,7 +234,11 @@ func TestEachChangeOfAnErasureIsAnnounced(t *testing.T) {
 		}
 	})
 	for _, kind := range kinds {
-		if seen[kind] == 0 && !t.Failed() {
+		selectsVersion := kind == "pin" || kind == "rollback" || kind == "pack"
+		if selectsVersion && seen[kind] > 0 {
+			t.Errorf("a %s has changed an erasure, although all versions get the same installer", kind)
+		}
+		if !selectsVersion && seen[kind] == 0 && !t.Failed() {
 			t.Errorf("no %s has changed an erasure", kind)
 		}
 	}

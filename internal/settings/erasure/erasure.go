@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/text/released"
@@ -88,7 +87,7 @@ func (r reader) outlook(n *inventory.Node) outlook {
 	}
 	switch {
 	case o.order.Replaces() && r.declaresDisks(g):
-		o.erases = r.erasedOn(g, n, o.order)
+		o.erases = erasedOn(n, o.order)
 		o.target = string(n.MAC) + *cmp.Or(g.Disks, new(""))
 	case o.order.Wipe && bootpath.HasForeignData(r.inv, g, n):
 		o.erases = ErasedAfterNetboot
@@ -107,9 +106,6 @@ func (r reader) outlook(n *inventory.Node) outlook {
 			o.target = string(n.MAC) + *cmp.Or(g.PartScript, new(""))
 		}
 	case !bootpath.MayHaveSystem(s, g), r.inv.IsInstalled(n):
-	case r.declaresDisks(g) && oldImage(r.inv, g, n) != "":
-		o.note = "the next boot of " + nodes + " waits, because the old installer would erase a finished installation. To keep it: luna osimage build " +
-			oldImage(r.inv, g, n) + ". To erase it: luna node reinstall " + nodes
 	case root == plan.RootDisk && !o.order.KeepSystem:
 		o.note = "the next boot of " + nodes + " looks at the disks. A finished installation stays, and empty disks are installed"
 		if s.Disks.MAC != "" && s.Disks.MAC != n.MAC {
@@ -121,20 +117,12 @@ func (r reader) outlook(n *inventory.Node) outlook {
 	return o
 }
 
-// erasedOn returns what an order erases with the installer and the settings of a node.
-func (r reader) erasedOn(g *inventory.Group, n *inventory.Node, order inventory.Reinstallation) string {
-	text := erasedBy(order)
-	waits := boot.OldInstaller(r.inv, n) != ""
-	if order.Wipe && !order.EraseKept && !waits && oldImage(r.inv, g, n) != "" {
-		text = strings.TrimSuffix(text, notPreserved) + ", which for the old installer includes the preserved file systems of " + released.OtherOwner
+// erasedOn returns what an order erases with the settings of a node.
+func erasedOn(n *inventory.Node, order inventory.Reinstallation) string {
+	if n.LocalBoot {
+		return erasedBy(order) + ", as soon as localboot is off"
 	}
-	switch {
-	case n.LocalBoot:
-		text += ", as soon as localboot is off"
-	case waits:
-		text += ", as soon as the node gets a newer installer"
-	}
-	return text
+	return erasedBy(order)
 }
 
 // erasedByScript describes the next run of a partscript, if Luna has prepared the disks of the node before. The heads do not know which
@@ -151,8 +139,6 @@ func erasedByScript(s inventory.Status, g *inventory.Group) (erases, note string
 	return "whatever the partscript erases, also any installation and preserved file systems of an earlier layout", ""
 }
 
-const notPreserved = " that is not preserved"
-
 // erasedBy returns what an order erases.
 func erasedBy(order inventory.Reinstallation) string {
 	text := "the layout's file systems without keep"
@@ -165,7 +151,7 @@ func erasedBy(order inventory.Reinstallation) string {
 		text += ", and all other data on the selected disks"
 	}
 	if order.Wipe && !order.EraseKept {
-		text += notPreserved
+		text += " that is not preserved"
 	}
 	switch {
 	case order.EraseKept:
@@ -228,8 +214,6 @@ func AfterRestore(backup *inventory.Inventory) []string {
 		case root == plan.RootScript:
 			all.add(n, "the next boot of "+nodes+" runs the partscript, which can erase the disks. To prevent this: luna node set "+nodes+" localboot=yes")
 		case root != plan.RootDisk, d.Bootable && d.MAC == n.MAC:
-		case oldImage(backup, g, n) != "":
-			all.add(n, "the backup knows no installation of "+nodes+", and the old installer would erase one. The boot waits for: luna osimage build "+oldImage(backup, g, n))
 		default:
 			all.add(n, "the backup knows no installation of "+nodes+". At the next boot, a finished installation stays, and empty disks are installed")
 		}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
-	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -41,33 +40,11 @@ func Obstacles(inv *inventory.Inventory, c inventory.ReinstallNodes, selected []
 		for _, mount := range unknown[g.ID] {
 			all.add(n, "the layout of "+nodes+" has no "+mount+", so --erase-kept concerns only a file system of an earlier layout")
 		}
-		if (c.EraseKept || c.Erase != "") && hasWideAdvice(inv.StoredStatus(n.ID)) {
-			all.add(n, wideAdvice)
-		}
-		switch image := oldImage(inv, g, n); {
-		case c.EraseOthers && imageWithout(plan.FeatureEraseOthers, inv, g, n) != "":
-			all.add(n, tooOld+imageWithout(plan.FeatureEraseOthers, inv, g, n))
-		case image == "":
-		case c.Adopt || c.Erase != "":
-			all.add(n, tooOld+image)
-		case c.Wipe && !c.EraseKept:
-			all.add(n, "the old installer of "+nodes+" also erases the preserved file systems of "+released.OtherOwner+". To protect them: luna osimage build "+image)
-		}
 	}
 	return all.texts()
 }
 
 const tooLate = "the installer of " + nodes + " has started, and may still carry out the reinstall request: switch the machine off to stop it"
-
-const tooOld = "the installer of " + nodes + " is too old for this reinstall request, so the boot waits: luna osimage build "
-
-const wideAdvice = "the old installer of " + nodes + " advises --erase-kept even if only one disk is in the way, and the option also erases " +
-	"the node's own data on the healthy disks. For a used replacement disk, build the osimage again, and give --wipe --erase-others"
-
-// hasWideAdvice reports whether an old installer has advised --erase-kept.
-func hasWideAdvice(s inventory.Status) bool {
-	return strings.Contains(released.WarnOfWideAdvice(s.Message), released.WideAdvice)
-}
 
 // isInstalling reports whether an installer runs, and does not wait for a new plan.
 func isInstalling(s inventory.Status) bool {
@@ -87,19 +64,4 @@ func undeclared(g *inventory.Group, list string) []string {
 		}
 	}
 	return mounts
-}
-
-// oldImage returns the name of the osimage of a node if its installer cannot read the record on the disks, or "".
-func oldImage(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) string {
-	return imageWithout(plan.FeatureDiskRecord, inv, g, n)
-}
-
-// imageWithout returns the name of the osimage of a node if its installer lacks a feature, or "".
-func imageWithout(feature string, inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) string {
-	v, err := inv.WantedVersion(g, n)
-	if err != nil || slices.Contains(v.Features, feature) {
-		return ""
-	}
-	image, _ := inv.OSImageByID(v.Image)
-	return image.Name
 }

@@ -98,7 +98,7 @@ func (r Restarts) OfRequest(n *inventory.Node, arguments []string) string {
 	if r.rootOf(g) == plan.RootScript {
 		return nextBoot + ErasedAfterNetboot
 	}
-	return nextBoot + r.erasedOn(g, n, order)
+	return nextBoot + erasedOn(n, order)
 }
 
 // OfChange returns the result of [Restarts.Of] for the first node whose next boot erases something else after a change, or "".

@@ -58,11 +58,11 @@ func TestRootAndScripts(t *testing.T) {
 func TestNewVersion(t *testing.T) {
 	m := site(t)
 	store(t, m, document(t, "", `"groups":{"g":{"postscript":"date","interfaces":{"ib0":{"params":"CONNECTED_MODE=yes"}}}}`))
-	v := inventory.ImageVersion{ID: "1123456789abcdef", NoShell: true, Features: []string{"base"}, NetworkManagers: []string{"netplan"}}
+	v := inventory.ImageVersion{ID: "1123456789abcdef", NoShell: true, NetworkManagers: []string{"netplan"}}
 	o, _ := m.View().OSImage("o")
 	warnings := OfVersion(m.View(), o.ID, v)
 	store(t, m, inventory.PublishVersion{OSImage: "o", Head: "h1", Version: v})
-	if status := stored(m.View()); len(warnings) != 3 || !slices.Equal(warnings, status) {
+	if status := stored(m.View()); len(warnings) != 2 || !slices.Equal(warnings, status) {
 		t.Errorf("the pack prints %q, and the status %q", warnings, status)
 	}
 }

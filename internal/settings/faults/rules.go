@@ -55,7 +55,6 @@ var settingRules = []rule{
 	{"unused disks", eachGroup(ofUnusedDisks)},
 	{"torrent_if", eachGroup(ofTorrent)},
 	{"refused boot", eachTarget(ofRefusal)},
-	{"old installer", eachTarget(ofOldInstaller)},
 	{"boot loaders for disks", eachTarget(ofFirmware)},
 	{"compressed root", eachTarget(ofCompressed)},
 	{"secure boot", eachTarget(ofSecureBoot)},

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
@@ -109,13 +108,6 @@ func ofRefusal(t target) []fault {
 	return nil
 }
 
-func ofOldInstaller(t target) []fault {
-	if reason := boot.OldInstallerOf(t.inv, t.group, t.version); reason != "" {
-		return t.cannotBoot(reason)
-	}
-	return nil
-}
-
 func ofFirmware(t target) []fault {
 	if t.refusal() != nil {
 		return nil
@@ -146,7 +138,7 @@ func OfVersion(inv *inventory.Inventory, osimage inventory.ID, v inventory.Image
 		g := newGroup(inv, of)
 		g.checkParams(v.NetworkManagers)
 		t := target{inv, of, nil, &v}
-		all = slices.Concat(all, g.faults, ofRefusal(t), ofOldInstaller(t), ofFirmware(t))
+		all = slices.Concat(all, g.faults, ofRefusal(t), ofFirmware(t))
 	}
 	all = append(all, ofMissingHashes(inv, &v)...)
 	return warningsOf(all)

@@ -25,7 +25,6 @@ const (
 	Architecture  = "the machine has the architecture"
 
 	OtherArchitecture Sentence = Architecture + ` {machine:\w+}, but version {version} of osimage '{image}' is for {arch:\w+}`
-	OldInstaller      Sentence = "the installer in osimage '{image}' is too old"
 )
 
 // The failures of the installer.

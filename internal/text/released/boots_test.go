@@ -53,7 +53,6 @@ func TestSentencesOfBoots(t *testing.T) {
 		released string
 	}{
 		{OtherArchitecture, "the machine has the architecture arm64, but version 01ab of osimage 'a' is for amd64: move node 'n'"},
-		{OldInstaller, "the installer in osimage 'a.1' is too old: run"},
 		{ScriptFailed, "the postscript failed: exit status 1"},
 		{NoInit, "cannot start the system of osimage 'a': no init"},
 		{NoMemory, "the installation needs 900 MiB of memory, but only 300 of 512 MiB are free"},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -22,7 +23,7 @@ type installer struct {
 
 func newInstaller(h *site.Head, inv *inventory.Inventory, n *inventory.Node) installer {
 	cluster, _ := inv.Cluster()
-	token := boot.Token{Kind: boot.CmdlineToken, Node: n.ID, Boots: inv.FinishedBoots(n.ID), Machine: inv.StoredStatus(n.ID).Machine}
+	token := boot.Token{Kind: boot.NodeToken, Node: n.ID, Boots: inv.FinishedBoots(n.ID), Machine: inv.StoredStatus(n.ID).Machine}
 	return installer{h, n.Name, token.String(cluster.Secrets)}
 }
 
@@ -54,7 +55,7 @@ func (i installer) send(ctx context.Context, method, path string, body []byte) e
 		return err
 	}
 	req.Header.Set("Authorization", "Bearer "+i.token)
-	resp, err := i.head.HTTP().Do(req)
+	resp, err := kit.Installer(i.head.Do).RoundTrip(req)
 	if err != nil {
 		return err
 	}

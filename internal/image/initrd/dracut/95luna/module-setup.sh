@@ -1,6 +1,6 @@
 #!/bin/bash
-# The dracut module that adds luna-install to an initrd. luna installs it in the tree only during the build, together
-# with luna-install, ca.pem, the drivers of the initrd (drivers.selected), the drivers that the image adds
+# The dracut module that lets an initrd run luna-install. luna installs it in the tree only during the build, together
+# with ca.pem, the drivers of the initrd (drivers.selected), the drivers that the image adds
 # (drivers.added), and the effective files of modprobe.d.
 # dracut defines moddir, initdir, kernel and fw_dir.
 # shellcheck disable=SC2154
@@ -106,7 +106,6 @@ luna_install_partition_wrappers() {
 # called by dracut
 install() {
     local _d
-    inst_simple "$moddir/luna-install" /usr/bin/luna-install || return 1
     # Authorities for requests to the heads over TLS: the cluster's authority, and the authorities of the image.
     inst_simple "$moddir/ca.pem" /etc/luna/ca.pem || return 1
     inst_multiple -o /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/certs/ca-certificates.crt

@@ -11,7 +11,7 @@ import (
 // TestInitrdCache destroys the headers of a file, to see when the cache reads them.
 func TestInitrdCache(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "small")
-	var cache initrdCache
+	var cache Files
 	find := func(content []byte, changed time.Time) error {
 		writeFile(t, path, content)
 		os.Chtimes(path, changed, changed)
@@ -41,7 +41,7 @@ func TestInitrdCacheIsLimited(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	var cache initrdCache
+	var cache Files
 	for i := range maxInitrds + 1 {
 		if _, err := cache.partsOf(f, "", fmt.Sprint("cpu", i)); err != nil || len(cache.parts) > maxInitrds {
 			t.Fatalf("the cache has %d initrds: %v", len(cache.parts), err)
