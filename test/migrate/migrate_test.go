@@ -106,6 +106,7 @@ func TestDocumentedSteps(t *testing.T) {
 	c.startOld(ctx, t)
 	h1, h2 := c.Heads[0], c.Heads[1]
 	c.shell(ctx, t, h1, c.old, "luna osimage pack compute --copy_boot; luna export -f ~/old.yaml")
+	c.shell(ctx, t, h1, c.Bin, "luna network list 2>&1 | grep 'its release is e94f7f4'; luna cluster backup ~/new.backup")
 	c.migrate(ctx, t)
 	c.shell(ctx, t, h2, c.Bin, "luna diff --exit-code --prune -f ~/old.yaml; luna --server https://10.30.255.254 node show n01; luna cluster rotate")
 }

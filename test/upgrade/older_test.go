@@ -19,7 +19,8 @@ import (
 const unfinished = "is not finished"
 
 // TestStopAllHeads upgrades three heads of each older release as docs/upgrade.md demands: all stop, and start with this source.
-// Afterwards, the luna and a further head of that release are refused with the way out.
+// Before, the new luna can only make a backup. Afterwards, the luna and a further head of that release are refused.
+// Each refusal names the way out.
 func TestStopAllHeads(t *testing.T) {
 	soak.Only(t, "builds the older releases")
 	labtest.RequireRoot(t)
@@ -32,6 +33,12 @@ func TestStopAllHeads(t *testing.T) {
 func testStopAllHeads(t *testing.T, r release.Release) {
 	ctx := labtest.Context(t, 10*time.Minute)
 	m := sampleMesh(ctx, t, r)
+	newClient := *m.Heads[0]
+	newClient.Bin = ""
+	_, err := newClient.Luna(ctx, "node", "list")
+	refused(t, err, "stop the agents of all heads")
+	luna(ctx, t, &newClient, "cluster", "backup", filepath.Join(t.TempDir(), "backup"))
+
 	m.upgradeTogether(ctx, t, m.Heads...)
 	m.checkUpgraded(ctx, t)
 	m.checkRefusedJoin(ctx, t)
