@@ -59,11 +59,12 @@ func TestOlderHeadBesideNewOnes(t *testing.T) {
 	older := release.Older()
 	m := sampleMesh(ctx, t, older[len(older)-1])
 	last := m.Heads[2]
-	for _, h := range m.Heads[:2] {
+	for i, stillOld := range []string{"h[2-3]", "h3"} {
+		h := m.Heads[i]
 		m.upgradeTogether(ctx, t, h)
 		for _, oldLeader := range []bool{true, false} {
 			m.waitForLeader(ctx, t, oldLeader)
-			checkWaits(ctx, t, h, last)
+			checkWaits(ctx, t, h, stillOld)
 			must(t, wantFormat(ctx, last, m.from.Format))
 		}
 	}
@@ -107,11 +108,11 @@ func (m *mesh) checkUpgraded(ctx context.Context, t *testing.T) {
 	m.waitForNodes(ctx, t, []string{"later"})
 }
 
-// checkWaits verifies that an upgraded head names an old one in its status, and when it refuses a change.
-func checkWaits(ctx context.Context, t *testing.T, upgraded, old *site.Head) {
+// checkWaits verifies that an upgraded head refuses a change with the names of the old heads, and that its status has the way out.
+func checkWaits(ctx context.Context, t *testing.T, upgraded *site.Head, oldHeads string) {
 	t.Helper()
 	_, err := upgraded.Luna(ctx, "node", "set", "n1", "comment=early")
-	refused(t, err, unfinished, old.Name)
+	refused(t, err, unfinished, "stop the older release on "+oldHeads)
 	must(t, site.Until(ctx, 20*time.Second, "the status names the way out", func() error {
 		status, err := upgraded.Luna(ctx, "status")
 		if err == nil && !strings.Contains(status, unfinished) {
