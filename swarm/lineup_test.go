@@ -33,7 +33,7 @@ type lineupNode struct {
 const firstNode = 10
 
 func newLineupTest() *lineupTest {
-	return &lineupTest{lineup: newLineup(320, 64<<10, 10, nil), now: time.Unix(0, 0)}
+	return &lineupTest{lineup: newLineup(320, 64<<10, 10, func(netip.AddrPort) {}), now: time.Unix(0, 0)}
 }
 
 func (o *lineupTest) add(location string, rate float64) *lineupNode {
