@@ -52,7 +52,7 @@ command copies nothing.
   luna account add video gid= members=alice,bob`,
 	})
 	ch.declare(c)
-	withAssignments(exactOptions(c), ch, a.do(func(ctx context.Context, s *session) error {
+	withAssignments(c, ch, a.do(func(ctx context.Context, s *session) error {
 		_, uid := ch.fields["uid"]
 		if _, gid := ch.fields["gid"]; uid || gid {
 			return s.done(ch.send(ctx, s, s.Add))

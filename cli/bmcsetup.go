@@ -14,7 +14,7 @@ import (
 
 func bmcsetupCommand(a *app) *cobra.Command {
 	return objectCommand(a, "bmcsetup", "Manage the settings of BMCs", "  luna bmcsetup list",
-		bmcsetupList(a), bmcsetupShow(a), bmcsetupAdd(a), exactOptions(bmcsetupSet(a)), asChange(bmcsetupSet(a)))
+		bmcsetupList(a), bmcsetupShow(a), bmcsetupAdd(a), bmcsetupSet(a), asChange(bmcsetupSet(a)))
 }
 
 func bmcsetupList(a *app) *cobra.Command {

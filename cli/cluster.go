@@ -13,7 +13,7 @@ import (
 
 func clusterCommand(a *app) *cobra.Command {
 	return noun("cluster", "Create and manage the cluster", "  luna cluster show",
-		clusterInit(a), clusterShow(a), exactOptions(clusterSet(a)), getCommand(a, "cluster"), clusterSync(a), clusterMakeDNS(a),
+		clusterInit(a), clusterShow(a), clusterSet(a), getCommand(a, "cluster"), clusterSync(a), clusterMakeDNS(a),
 		clusterListMACs(a), clusterImport(a), clusterDelete(a),
 		clusterSafe(a), clusterReport(a), clusterBackup(a), clusterRestore(a), clusterRecover(a), clusterRotate(a),
 		asChange(clusterSet(a)), clusterCredential(a), older(statusCommand(a), "luna status"),

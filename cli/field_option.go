@@ -32,7 +32,6 @@ func (ch *fieldChanges) declare(c *cobra.Command, except ...string) {
 		case field.Text == "long" && ch.edits:
 			f.NoOptDefVal = withoutText
 		case field.Text == "long", field.Kind() == "list":
-			syntax12.Exact(c, field.Name)
 			old = false
 		}
 		if !old {
@@ -95,7 +94,6 @@ func (o fieldOption) setText(text string) error {
 		if !slices.Contains(ch.texts, name) {
 			ch.texts = append(ch.texts, name)
 		}
-	case ch.edits && text == "false": // the option was a switch in earlier releases
 	case isWord && !slices.Contains([]string{"comment", "content"}, name):
 		return fmt.Errorf("write %s=@%s to read a file, or %[1]s=%[2]s to store this word", name, text)
 	default:

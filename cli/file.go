@@ -193,7 +193,6 @@ func fileSet(a *app) *cobra.Command {
 	return fileWriter(a, &cobra.Command{
 		Use:         "set PATH [SOURCE] [KEY=VALUE...]",
 		Annotations: arguments("file", takesFile),
-		Aliases:     []string{"change"},
 		Short:       "Change a file, or the files of a directory",
 		Long: `Change a file. SOURCE is a file on this machine with the new content, or - for stdin.
 Fields without an option keep their values. If SOURCE is a directory, the command changes

@@ -14,7 +14,7 @@ import (
 
 func groupCommand(a *app) *cobra.Command {
 	return objectCommand(a, "group", "Manage groups: common osimage, interfaces and scripts of nodes", "  luna group show compute",
-		groupList(a), groupShow(a), groupAdd(a), exactOptions(groupSet(a)), asChange(groupSet(a)), groupClone(a))
+		groupList(a), groupShow(a), groupAdd(a), groupSet(a), asChange(groupSet(a)), groupClone(a))
 }
 
 func groupList(a *app) *cobra.Command {

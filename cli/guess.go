@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/cli/internal/spelling"
-	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/terminal"
 )
 
@@ -32,13 +31,14 @@ func (s synonyms) of(word string) (answers []string) {
 // guessedActions apply to every type of object that has the action.
 var guessedActions = synonyms{
 	"add":    "create new issue import",
-	"clone":  "cp",
-	"delete": "remove del destroy",
+	"clone":  "cp copy",
+	"delete": "remove rm del destroy",
 	"invite": "add",
-	"list":   "status show",
+	"list":   "ls status show",
 	"remove": "delete rm",
-	"revoke": "remove rm",
-	"set":    "modify update unset config configure chmod chown edit",
+	"rename": "mv",
+	"revoke": "delete remove rm",
+	"set":    "change modify update unset config configure chmod chown edit",
 	"show":   "info describe inspect cat view",
 }
 
@@ -47,9 +47,9 @@ const runOnNodes = "ssh NODE, or for many nodes clush -bw @luna:GROUP COMMAND, o
 // guessedCommands has the guesses after each command.
 var guessedCommands = map[string]synonyms{
 	"luna": {
-		"luna group":      "profiles",
+		"luna group":      "profile profiles",
 		"luna file":       "overlay overlays template",
-		"luna osimage":    "container images kernel",
+		"luna osimage":    "container image images kernel",
 		"luna account":    "user users",
 		"luna head":       "server controller",
 		"luna log":        "history audit",
@@ -58,6 +58,8 @@ var guessedCommands = map[string]synonyms{
 		"luna network set NAME dhcp_range=FIRST-LAST": "dhcp configure",
 		"luna node list --unknown":                    "discover",
 		runOnNodes:                                    "ssh exec",
+		"lchroot IMAGE":                               "chroot",
+		"lpower NAME status|on|off|reset":             "power",
 		"lpower NAME reset":                           "reboot restart",
 	},
 	"luna node": {
@@ -77,7 +79,7 @@ var guessedCommands = map[string]synonyms{
 	},
 	"luna osimage": {
 		"luna osimage versions NAME":      "history",
-		"luna osimage shell NAME":         "chroot run",
+		"luna osimage shell NAME":         "chroot exec run",
 		"luna osimage import NAME SOURCE": "pull",
 		"luna account add USER":           "syncuser",
 	},
@@ -96,7 +98,9 @@ var guessedKeys = map[string]synonyms{
 		"kernopts+=OPTION": "cmdline",
 		"luna node list --unknown, and then luna node assign": "discoverable",
 		"luna bmcsetup set NAME user=USER password=PASSWORD":  "ipmiuser ipmipass",
-		anotherImage: "osimage container",
+		"BOOTIF=ADDRESS": "ip address",
+		"BMC=ADDRESS":    "ipmi bmc bmc_ip",
+		anotherImage:     "osimage container",
 		"tags+=TAG, or vars.NAME=VALUE for templates":                "tagadd",
 		"luna group set GROUP INTERFACE=NETWORK to add an interface": "netdev netname network",
 	},
@@ -107,7 +111,7 @@ var guessedKeys = map[string]synonyms{
 		"INTERFACE=NETWORK, such as BOOTIF=cluster or ib0=ib": "netdev netname network",
 		"luna bmcsetup set NAME user=USER password=PASSWORD":  "ipmiuser ipmipass",
 	},
-	"network":  {"network=ADDRESS/PREFIX": "netmask subnet cidr prefix", "dhcp_range=FIRST-LAST": "range"},
+	"network":  {"network=ADDRESS/PREFIX": "netmask subnet cidr prefix", "dhcp_range=FIRST-LAST": "range", "nameservers=ADDRESS": "dns"},
 	"osimage":  {"kernopts+=OPTION": "cmdline", "kernver=VERSION": "kernel"},
 	"file":     {"--group, --tag or --node": "group tag node profile"},
 	"otherdev": {"NETWORK=ADDRESS, such as cluster=10.30.250.1": "network ip"},
@@ -165,7 +169,7 @@ func commandHint(cmd *cobra.Command, args, names []string) string {
 		return "did you mean " + strings.Join(elsewhere, " or ") + "?"
 	}
 	if !cmd.HasParent() {
-		names = slices.Concat(names, []string{"lpower", "lchroot"}, slices.Sorted(maps.Keys(syntax12.Shortcuts)))
+		names = slices.Concat(names, []string{"lpower", "lchroot"})
 	}
 	if near := spelling.Nearest(word, names); len(near) > 0 {
 		return "did you mean " + strings.Join(near, " or ") + "?"

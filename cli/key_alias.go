@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -16,15 +15,11 @@ import (
 var keyAliases = map[string]map[string]string{
 	"node":    {"hwaddr": "mac", "profile": "group", "kernelargs": "kernopts", "image": "osimage", "BMC.vlan": "bmc_vlan", "interfaces.BMC.vlan": "bmc_vlan"},
 	"group":   {"image": "osimage", "kernelargs": "kernopts", "bmcnetwork": inventory.BMC},
-	"network": {"dns": "nameservers"},
 	"osimage": {"kernelargs": "kernopts"},
 }
 
-// addressAliases has the other names for the addresses of a node. An interface with such a name has priority.
-var addressAliases = map[string]string{
-	"ip": inventory.BootIF, "ipaddr": inventory.BootIF, "address": inventory.BootIF,
-	"ipmiaddr": inventory.BMC, "ipmi": inventory.BMC, "bmc": inventory.BMC, "bmc_ip": inventory.BMC,
-}
+// addressAliases has Warewulf's names for the addresses of a node. An interface with such a name has priority.
+var addressAliases = map[string]string{"ipaddr": inventory.BootIF, "ipmiaddr": inventory.BMC}
 
 // aliasOption is a hidden option that stands for KEY=VALUE.
 type aliasOption struct {
@@ -40,25 +35,20 @@ func (o aliasOption) Set(value string) error {
 	return nil
 }
 
-// declareAliases adds the options for the aliases, and for the two interfaces with a fixed name.
+// declareAliases adds the options for the aliases.
 func (ch *fieldChanges) declareAliases(c *cobra.Command, except []string) {
 	keys := slices.Collect(maps.Keys(keyAliases[ch.object]))
-	switch ch.object {
-	case "node":
+	if ch.object == "node" {
 		keys = slices.AppendSeq(keys, maps.Keys(addressAliases))
-		fallthrough
-	case "group":
-		keys = append(keys, inventory.BootIF, inventory.BMC)
 	}
 	for _, key := range keys {
 		if !slices.Contains(except, key) {
 			c.Flags().VarPF(aliasOption{ch, key}, key, "", "").Hidden = true
-			syntax12.Exact(c, key)
 		}
 	}
 }
 
-// resolveAddresses moves the addresses of a request from aliases such as ip to their interfaces.
+// resolveAddresses moves the addresses of a request from aliases such as ipaddr to their interfaces.
 func (ch *fieldChanges) resolveAddresses(ctx context.Context, s *session) error {
 	interfaces, _ := ch.fields["interfaces"].(map[string]map[string]string)
 	for _, alias := range slices.Sorted(maps.Keys(interfaces)) {

@@ -108,7 +108,7 @@ does not exist.
 	f.StringVarP(&p.Interface, "interface", "i", "BMC", "interface with the address of the BMC")
 	f.IntVarP(&p.Parallel, "parallel", "w", bmc.DefaultParallel, "maximum number of concurrent connections to BMCs")
 	f.DurationVar(&p.delay, "delay", 0, "pause between two nodes for on, cycle and reset, such as 2s")
-	syntax12.Exact(c, "delay")
+	syntax12.Modern(c, "delay")
 	return c
 }
 

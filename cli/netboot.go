@@ -55,7 +55,7 @@ selects it for each boot.
   luna netboot add firmware script=@update.ipxe files=./tools`,
 	})
 	ch.declare(c)
-	withAssignments(exactOptions(c), ch, a.do(func(ctx context.Context, s *session) error {
+	withAssignments(c, ch, a.do(func(ctx context.Context, s *session) error {
 		return s.done(ch.send(ctx, s, s.Add))
 	}))
 	return c

@@ -21,7 +21,7 @@ import (
 
 func networkCommand(a *app) *cobra.Command {
 	return objectCommand(a, "network", "Manage the networks of the nodes", "  luna network list",
-		networkList(a), networkShow(a), networkAdd(a), exactOptions(networkSet(a)), asChange(networkSet(a)))
+		networkList(a), networkShow(a), networkAdd(a), networkSet(a), asChange(networkSet(a)))
 }
 
 func networkList(a *app) *cobra.Command {

@@ -16,7 +16,7 @@ import (
 
 func nodeCommand(a *app) *cobra.Command {
 	return objectCommand(a, "node", "Manage nodes, the machines that Luna provisions", "  luna node list",
-		nodeList(a), nodeStatus(a), nodeShow(a), nodeHardware(a), nodeAdd(a), exactOptions(nodeSet(a)), asChange(nodeSet(a), "group", "interface"), nodeAssign(a), nodeBMC(a), nodeNextBoot(a), nodeConsole(a), nodeSync(a), nodeRedeploy(a), nodeSlurmReboot(a), nodeSlurmPower(a), nodeReinstall(a), nodeAdopt(a), nodeNetboot(a))
+		nodeList(a), nodeStatus(a), nodeShow(a), nodeHardware(a), nodeAdd(a), nodeSet(a), asChange(nodeSet(a), "group", "interface"), nodeAssign(a), nodeBMC(a), nodeNextBoot(a), nodeConsole(a), nodeSync(a), nodeRedeploy(a), nodeSlurmReboot(a), nodeSlurmPower(a), nodeReinstall(a), nodeAdopt(a), nodeNetboot(a))
 }
 
 func nodeShow(a *app) *cobra.Command {

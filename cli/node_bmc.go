@@ -10,7 +10,6 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
-	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/text/plural"
@@ -84,7 +83,6 @@ After a failed login, Luna pauses this login, so that the BMC does not lock the 
 	f.BoolVarP(&yes, "yes", "y", false, "do not ask for a confirmation")
 	f.BoolVar(&bios, "bios", false, "print the BIOS settings that differ from the group")
 	f.BoolVar(&events, "log", false, "print the newest events of the BMCs")
-	syntax12.Exact(c, "bios", "log")
 	c.MarkFlagsMutuallyExclusive("accept-certificate", "bios", "log", "setup")
 	return c
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
 )
 
@@ -25,7 +24,6 @@ func addSetupFlags(c *cobra.Command, setup *bool, o *api.BMCSetupOptions) {
 	f.BoolVar(setup, "setup", false, "give the BMCs the login of their bmcsetup")
 	f.BoolVar(&o.Rotate, "rotate", false, "with --setup: give each BMC a new password")
 	f.BoolVar(&o.DisableFactory, "disable-factory", false, "with --setup: disable the factory user after the proof")
-	syntax12.Exact(c, "setup", "rotate", "disable-factory")
 }
 
 // setUpBMCs runs the setup, and prints a line for each node.

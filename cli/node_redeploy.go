@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/cli/internal/rollout"
-	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
@@ -126,7 +125,6 @@ func (o *redeploying) declare(c *cobra.Command, staysPromoted bool) {
 	f.IntVar(&o.port, "port", nodesync.DefaultPort, "port of sshd on the nodes")
 	f.BoolVar(&o.clean, "clean", false, "shut each system down first; the default for nodes that keep data on their disks, unless --clean=false")
 	f.DurationVar(&o.ShutdownTimeout, "shutdown-timeout", rollout.DefaultShutdownTimeout, "time for a clean shutdown, after which the node is reset")
-	syntax12.Exact(c, "clean", "shutdown-timeout")
 }
 
 // complete checks the options, and adds the global options.

@@ -17,7 +17,7 @@ import (
 
 func osimageCommand(a *app) *cobra.Command {
 	return objectCommand(a, "osimage", "Manage osimages, the operating systems of the nodes", "  luna osimage build compute",
-		osimageList(a), osimageShow(a), osimageAdd(a), exactOptions(osimageSet(a)), asChange(osimageSet(a), fieldNames("osimage")...),
+		osimageList(a), osimageShow(a), osimageAdd(a), osimageSet(a), asChange(osimageSet(a), fieldNames("osimage")...),
 		osimageVersions(a), osimageDiff(a), osimagePackages(a), osimageKernels(a), osimageShell(a), osimagePack(a), osimageTest(a), osimageImport(a), osimageUnpack(a),
 		osimageGrab(a), osimageClone(a), osimageSync(a), osimagePromote(a), osimageRollback(a))
 }
@@ -116,7 +116,6 @@ func osimageKernels(a *app) *cobra.Command {
 func osimageShell(a *app) *cobra.Command {
 	c := chrootCommand(a)
 	c.Use = "shell NAME [COMMAND ARG...]"
-	c.Aliases = []string{"exec"}
 	c.Long = c.Short + ", like lchroot, whose help has the details.\nNodes get your changes after luna osimage build."
 	c.Example = "  luna osimage shell compute\n  luna osimage shell compute dnf -y install htop"
 	return c

@@ -71,14 +71,14 @@ func (t *imageTest) declare(c *cobra.Command, prefix string) {
 	f.Var(choice{&t.Firmware, []string{api.FirmwareBIOS, api.FirmwareUEFI, api.FirmwareInsecure}}, "firmware", prefix+"firmware of the machine; by default what the group needs")
 	f.IntVar(&t.MemoryMiB, "memory", 0, prefix+"memory of the machine in MiB; by default what the version needs")
 	f.IntVar(&t.Port, "port", nodesync.DefaultPort, prefix+"port of sshd in the image")
-	syntax12.Exact(c, testOptions...)
+	syntax12.Modern(c, testOptions...)
 	c.MarkFlagsMutuallyExclusive("group", "node")
 }
 
 // declareOptional declares --test and its options.
 func (t *imageTest) declareOptional(c *cobra.Command) {
 	c.Flags().BoolVar(&t.on, "test", false, "publish the version only if it passes luna osimage test")
-	syntax12.Exact(c, "test")
+	syntax12.Modern(c, "test")
 	t.declare(c, "with --test: ")
 }
 

@@ -12,7 +12,7 @@ import (
 
 func otherdevCommand(a *app) *cobra.Command {
 	return objectCommand(a, "otherdev", "Manage other devices with addresses: storage, PDUs, gateways", "  luna otherdev list",
-		otherdevList(a), otherdevShow(a), otherdevAdd(a), exactOptions(otherdevSet(a)), asChange(otherdevSet(a)))
+		otherdevList(a), otherdevShow(a), otherdevAdd(a), otherdevSet(a), asChange(otherdevSet(a)))
 }
 
 func otherdevList(a *app) *cobra.Command {

@@ -112,11 +112,6 @@ func noun(use, short, example string, verbs ...*cobra.Command) *cobra.Command {
 		Use: use + " ACTION", Short: short, Example: example,
 		RunE: chooseCommand, DisableFlagsInUseLine: true,
 	}
-	for _, v := range verbs {
-		if short := map[string]string{"list": "ls", "delete": "rm", "rename": "mv", "clone": "copy", "revoke": "delete"}[v.Name()]; short != "" {
-			v.Aliases = []string{short}
-		}
-	}
 	c.AddCommand(verbs...)
 	return c
 }

@@ -9,10 +9,8 @@ import (
 	"sync"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
@@ -24,17 +22,6 @@ import (
 func objectCommand(a *app, object, short, example string, verbs ...*cobra.Command) *cobra.Command {
 	return noun(object, short, example, append(verbs, deleteCommand(a, object), renameCommand(a, object),
 		getCommand(a, object), editObjectCommand(a, object))...)
-}
-
-// exactOptions forbids abbreviations of the own options of a command. A release without these options has
-// accepted --serv for --server, for example.
-func exactOptions(c *cobra.Command) *cobra.Command {
-	c.Flags().VisitAll(func(f *pflag.Flag) {
-		if f.Name != "name" {
-			syntax12.Exact(c, f.Name)
-		}
-	})
-	return c
 }
 
 // asChange turns a command set into change, its name in Luna 1.2. That release accepted only one of the exclusive options.
@@ -99,13 +86,12 @@ a list, and KEY=@FILE reads a long text from a file. These are the keys:
 
 // newerSet returns the command set for a type of objects that Luna 1.2 did not have.
 func newerSet(a *app, object, objects, example string) *cobra.Command {
-	return exactOptions(a.editCommand(&cobra.Command{
+	return a.editCommand(&cobra.Command{
 		Use:     "set NAME KEY=VALUE...",
-		Aliases: []string{"change"},
 		Short:   "Change the settings of " + objects,
 		Long:    "Change the settings of " + objects + ". NAME can be a hostlist.\n" + aboutAssignments(object),
 		Example: "  luna " + object + " set " + example,
-	}, object, "", nil))
+	}, object, "", nil)
 }
 
 // headSet returns the command that sets the only field of a head.

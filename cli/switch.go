@@ -13,7 +13,7 @@ import (
 
 func switchCommand(a *app) *cobra.Command {
 	return objectCommand(a, "switch", "Manage network switches", "  luna switch list",
-		switchList(a), switchShow(a), switchAdd(a), exactOptions(switchSet(a)), asChange(switchSet(a)))
+		switchList(a), switchShow(a), switchAdd(a), switchSet(a), asChange(switchSet(a)))
 }
 
 func switchList(a *app) *cobra.Command {

@@ -53,7 +53,7 @@ osimage 'empty' has no version that nodes can boot
 	if diff := cmp.Diff(want, view.WhyText(findings)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	findings[0].Changes = []api.RelatedChange{*findings[0].Change, {ID: 9, Time: created, By: "bob", Objects: []string{"file//etc/motd"}}}
+	findings[0].Changes = append(findings[0].Changes, api.RelatedChange{ID: 9, Time: created, By: "bob", Objects: []string{"file//etc/motd"}})
 	want = strings.Replace(want, "  Try ", "          change 9 by bob, 2026-01-02 15:04: file//etc/motd\n  Try ", 1)
 	if diff := cmp.Diff(want, view.WhyText(findings)); diff != "" {
 		t.Errorf("several changes (-want +got):\n%s", diff)

@@ -25,15 +25,6 @@ var Options = map[string]string{
 func Modern(c *cobra.Command, options ...string) {
 	for _, o := range options {
 		if err := c.Flags().SetAnnotation(o, annotationModern, nil); err != nil {
-			panic(err) // likewise
-		}
-	}
-}
-
-// Exact marks options that cannot be shortened. So a shortened option of an earlier release keeps its meaning.
-func Exact(c *cobra.Command, options ...string) {
-	for _, o := range options {
-		if err := c.Flags().SetAnnotation(o, annotationExact, nil); err != nil {
 			panic(err) // the option is not declared
 		}
 	}
@@ -45,4 +36,4 @@ func IsModern(f *pflag.Flag) bool {
 	return modern
 }
 
-const annotationModern, annotationExact = "modern", "exact"
+const annotationModern = "modern"

@@ -33,14 +33,6 @@ var outputOr = map[string]string{
 	"luna switch set":   "oid",
 }
 
-// Shortcuts are short names for commands, valid directly after luna.
-var Shortcuts = map[string]string{
-	"image":   "osimage",
-	"profile": "group",
-	"power":   "lpower",
-	"chroot":  "lchroot",
-}
-
 // translator rewrites a command line.
 type translator struct {
 	cmd   *cobra.Command // the command of the words so far
@@ -71,9 +63,6 @@ func Translate(root *cobra.Command, args []string) (*cobra.Command, []string, er
 		case len(tok) > 1 && tok[0] == '-':
 			err = t.short(tok)
 		case t.cmd.HasSubCommands():
-			if name := Shortcuts[tok]; name != "" && t.cmd == root {
-				tok = name
-			}
 			i := slices.IndexFunc(t.cmd.Commands(), func(c *cobra.Command) bool { return c.Name() == tok || c.HasAlias(tok) })
 			t.out = append(t.out, tok)
 			if i < 0 { // a command of cobra, or an unknown command
@@ -137,7 +126,7 @@ func (t *translator) option(spelling string) (*pflag.Flag, error) {
 	}
 	var old, all []*pflag.Flag
 	local.VisitAll(func(f *pflag.Flag) {
-		if _, exact := f.Annotations[annotationExact]; !exact && strings.HasPrefix(Hyphens(f.Name), Hyphens(name)) {
+		if !f.Hidden && strings.HasPrefix(Hyphens(f.Name), Hyphens(name)) {
 			all = append(all, f)
 			if !IsModern(f) {
 				old = append(old, f)
