@@ -86,15 +86,7 @@ type backend struct {
 	recordAddresses func(context.Context)
 }
 
-var (
-	_ api.Backend            = backend{}
-	_ api.ConnectBackend     = backend{}
-	_ api.RedeployBackend    = backend{}
-	_ api.UploadBackend      = backend{}
-	_ api.TurnBackend        = backend{}
-	_ api.BMCFactsBackend    = backend{}
-	_ api.BriefStatesBackend = backend{}
-)
+var _ api.Backend = backend{}
 
 // Machines returns the unknown machines with their switch ports.
 func (b backend) Machines(ctx context.Context) []api.Machine {

@@ -29,6 +29,18 @@ type Backend interface {
 	DiagnosisBackend
 	DoctorBackend
 	WebBackend
+	BMCFactsBackend
+	BriefStatesBackend
+	ConnectBackend
+	ContentsBackend
+	PortBackend
+	RedeployBackend
+	ReportBackend
+	TestBackend
+	TreeBackend
+	TurnBackend
+	UploadBackend
+	nodesync.Recorder
 	MetricsBackend
 }
 

@@ -60,7 +60,7 @@ type nodeTableQuery struct {
 
 func (s *server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[NodeTable], error) {
 	rows, _ := recently(ctx, "rows", func() ([]NodeRow, error) {
-		states := s.briefStates(ctx, nil)
+		states := backend(ctx).BriefStates(ctx, nil)
 		return nodeRowsOf(backend(ctx).View(), states), nil
 	})
 	table, err := q.table(rows.Body)

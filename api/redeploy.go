@@ -18,7 +18,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// RedeployBackend has the operations of a head for luna node redeploy. It is an optional part of a [Backend].
+// RedeployBackend has the operations of a head for luna node redeploy.
 type RedeployBackend interface {
 	// Deployments describes the nodes, without their states.
 	Deployments(inv *inventory.Inventory, nodes []*inventory.Node) []Deployment
@@ -70,20 +70,9 @@ type Restart struct {
 	Kexec    string    `json:"kexec,omitempty" doc:"image version whose kernel starts by kexec; empty for a restart through the firmware"`
 }
 
-// redeployRoute registers an operation of RedeployBackend, which the backend may lack.
-func redeployRoute[I, O any](s *server, min Role, method, path, summary string, do func(context.Context, RedeployBackend, *I) (*O, error)) {
-	on(s, min, method, path, summary, func(ctx context.Context, in *I) (*O, error) {
-		b, ok := backend(ctx).(RedeployBackend)
-		if !ok {
-			return nil, inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot redeploy nodes")
-		}
-		return do(ctx, b, in)
-	})
-}
-
 // redeployRoutes registers the steps of a redeployment. The client combines the steps, so the failure of a head does not end a rollout.
 func redeployRoutes(s *server) {
-	redeployRoute(s, RoleOperator, "GET", "/v1/nodes/{name}/deployment", "Show what nodes run, and how to bring them to their target version", func(ctx context.Context, b RedeployBackend, in *struct {
+	on(s, RoleOperator, "GET", "/v1/nodes/{name}/deployment", "Show what nodes run, and how to bring them to their target version", func(ctx context.Context, in *struct {
 		Name  string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 		Kexec bool   `query:"kexec" doc:"the caller is going to use kexec, which needs the role admin"`
 		Turns bool   `query:"turns" doc:"the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system"`
@@ -102,29 +91,27 @@ func redeployRoutes(s *server) {
 		if err != nil {
 			return nil, err
 		}
-		all := b.Deployments(inv, nodes)
-		if b, ok := b.(TurnBackend); ok {
-			b.AddStandings(inv, all, in.Turns)
-		}
+		all := backend(ctx).Deployments(inv, nodes)
+		backend(ctx).AddStandings(inv, all, in.Turns)
 		return &body[[]Deployment]{withStates(ctx, backend(ctx), all)}, nil
 	})
-	redeployRoute(s, RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, b RedeployBackend, in *named) (*body[Kexec], error) {
+	on(s, RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, in *named) (*body[Kexec], error) {
 		n, ok := backend(ctx).View().Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
 		}
 		reveal(ctx, true)
-		k, err := b.Kexec(n)
+		k, err := backend(ctx).Kexec(n)
 		return &body[Kexec]{k}, err
 	})
-	redeployRoute(s, RoleOperator, "POST", "/v1/nodes/{name}/restarts", "Record that a restart of a node is intended", func(ctx context.Context, b RedeployBackend, in *change[Restart]) (*none, error) {
+	on(s, RoleOperator, "POST", "/v1/nodes/{name}/restarts", "Record that a restart of a node is intended", func(ctx context.Context, in *change[Restart]) (*none, error) {
 		n, ok := backend(ctx).View().Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
 		}
-		return &none{}, b.RecordRestart(ctx, n, in.Body)
+		return &none{}, backend(ctx).RecordRestart(ctx, n, in.Body)
 	})
-	redeployRoute(s, RoleAdmin, "GET", "/v1/versions/{name}/boot/{file}", "Download the kernel or the initrd of a version", func(ctx context.Context, b RedeployBackend, in *struct {
+	on(s, RoleAdmin, "GET", "/v1/versions/{name}/boot/{file}", "Download the kernel or the initrd of a version", func(ctx context.Context, in *struct {
 		Name string `path:"name"`
 		File string `path:"file" enum:"kernel,initrd"`
 		Card string `query:"card" doc:"network card for the small initrd, as in the iPXE setting busid; by default the complete initrd"`
@@ -134,7 +121,7 @@ func redeployRoutes(s *server) {
 		if !ok {
 			return nil, inventory.NotFound("version", in.Name)
 		}
-		f, size, err := b.OpenBootFile(v, in.File, in.Card)
+		f, size, err := backend(ctx).OpenBootFile(v, in.File, in.Card)
 		if err != nil {
 			return nil, err
 		}

@@ -6,7 +6,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// BMCFactsBackend returns the facts of BMCs. It is an optional part of a [Backend].
+// BMCFactsBackend returns the facts of BMCs.
 type BMCFactsBackend interface {
 	// BMCFacts returns the newest facts by the name of the node, and does not wait for slow BMCs.
 	BMCFacts(ctx context.Context, nodes []*inventory.Node) map[string]inventory.BMCFacts
@@ -45,8 +45,8 @@ func redfishRoutes(s *server) {
 	) (*body[map[string]inventory.BMCFacts], error) {
 		nodes, err := selectNodes(backend(ctx).View(), "", in.Name)
 		out := &body[map[string]inventory.BMCFacts]{map[string]inventory.BMCFacts{}}
-		if b, ok := backend(ctx).(BMCFactsBackend); ok && err == nil {
-			out.Body = b.BMCFacts(ctx, nodes)
+		if err == nil {
+			out.Body = backend(ctx).BMCFacts(ctx, nodes)
 		}
 		return out, err
 	})

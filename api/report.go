@@ -56,17 +56,10 @@ func reportRoutes(s *server) {
 		return &body[Report]{r}, err
 	})
 	on(s, RoleHead, "GET", headLog, "Show the recent log of this head", func(ctx context.Context, _ *none) (*body[HeadLog], error) {
-		log, err := logOf(ctx, backend(ctx), nil)
+		log, err := backend(ctx).HeadLog(ctx, nil)
 		log.Change = newestChange(backend(ctx).View())
 		return &body[HeadLog]{log}, err
 	})
-}
-
-func logOf(ctx context.Context, b Backend, h *inventory.Head) (HeadLog, error) {
-	if logs, ok := b.(ReportBackend); ok {
-		return logs.HeadLog(ctx, h)
-	}
-	return HeadLog{}, inventory.Errorf(inventory.KindNotFound, "", "", "this head keeps no log")
 }
 
 func newestChange(inv *inventory.Inventory) uint64 {
@@ -139,7 +132,7 @@ func (r *reporter) addHead(ctx context.Context, h *inventory.Head) {
 	dir := "heads/" + h.Name + "/"
 	r.add(dir+"safe.json", func() (any, error) { return r.b.Safe(ctx, h.Name) })
 	r.add(dir+"log.txt", func() (any, error) {
-		log, err := logOf(ctx, r.b, h)
+		log, err := r.b.HeadLog(ctx, h)
 		if err != nil {
 			return nil, err
 		}

@@ -3,11 +3,9 @@ package api
 import (
 	"context"
 	"net/netip"
-
-	"github.com/clustervision/luna/inventory"
 )
 
-// ConnectBackend connects heads after a change of their addresses. It is an optional part of a [Backend].
+// ConnectBackend connects heads after a change of their addresses.
 type ConnectBackend interface {
 	// ConnectHeads changes the main address of the local head, and contacts remote heads at new addresses.
 	ConnectHeads(ctx context.Context, r ConnectRequest) (ConnectReply, error)
@@ -28,11 +26,7 @@ const connections = "/v1/connect"
 
 func connectRoute(s *server) {
 	on(s, RoleLocal, "POST", connections, "Connect this head to the other heads after a change of addresses", func(ctx context.Context, in *body[ConnectRequest]) (*body[ConnectReply], error) {
-		b, ok := backend(ctx).(ConnectBackend)
-		if !ok {
-			return nil, inventory.Errorf(inventory.KindRefused, "head", "", "this server has no other heads")
-		}
-		r, err := b.ConnectHeads(ctx, in.Body)
+		r, err := backend(ctx).ConnectHeads(ctx, in.Body)
 		return &body[ConnectReply]{r}, err
 	})
 }

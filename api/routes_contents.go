@@ -4,11 +4,9 @@ import (
 	"context"
 	"net/url"
 	"time"
-
-	"github.com/clustervision/luna/inventory"
 )
 
-// ContentsBackend tells what the versions of an osimage contain. It is an optional part of a [Backend].
+// ContentsBackend tells what the versions of an osimage contain.
 type ContentsBackend interface {
 	// DiffVersions compares two versions. An ID may be abbreviated, and an empty ID selects the default.
 	DiffVersions(ctx context.Context, image, from, to string, withPaths bool) (VersionDiff, error)
@@ -72,20 +70,15 @@ type UnknownPackages struct {
 }
 
 func contentsRoutes(s *server) {
-	unsupported := inventory.Errorf(inventory.KindRefused, "", "", "this server does not know the contents of versions")
 	on(s, RoleReader, "GET", "/v1/osimages/{name}/diff", "Compare the packages of two versions of an osimage, and for admins also the paths", func(ctx context.Context, in *struct {
 		Name string `path:"name"`
 		From string `query:"from" doc:"ID of a version, or its beginning; by default the version that nodes boot, or else an earlier one"`
 		To   string `query:"to" doc:"ID of a version, or its beginning; by default the newest version that is not rolled back"`
 	},
 	) (*body[VersionDiff], error) {
-		contents, ok := backend(ctx).(ContentsBackend)
-		if !ok {
-			return nil, unsupported
-		}
 		// Paths name the files in private directories, and cost the head a read of both versions.
 		withPaths := caller(ctx).Role >= RoleAdmin
-		d, err := contents.DiffVersions(ctx, in.Name, in.From, in.To, withPaths)
+		d, err := backend(ctx).DiffVersions(ctx, in.Name, in.From, in.To, withPaths)
 		return &body[VersionDiff]{d}, err
 	})
 	on(s, RoleReader, "GET", "/v1/osimages/{name}/packages", "List the packages of the versions of an osimage, with the nodes that run them", func(ctx context.Context, in *struct {
@@ -93,11 +86,7 @@ func contentsRoutes(s *server) {
 		Pattern string `query:"pattern" maxLength:"200" doc:"shell pattern for the whole name of a package; all packages by default"`
 	},
 	) (*body[ImagePackages], error) {
-		contents, ok := backend(ctx).(ContentsBackend)
-		if !ok {
-			return nil, unsupported
-		}
-		all, err := contents.Packages(ctx, in.Name, in.Pattern)
+		all, err := backend(ctx).Packages(ctx, in.Name, in.Pattern)
 		return &body[ImagePackages]{all}, err
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// TestBackend boots versions in a virtual machine on the local head. It is an optional part of a [Backend].
+// TestBackend boots versions in a virtual machine on the local head.
 type TestBackend interface {
 	// TestImage tests a version of an osimage. An event has the report. A failed test is an error, too.
 	TestImage(ctx context.Context, by inventory.Asker, image string, r TestRequest, progress func(JobEvent)) error
@@ -80,11 +80,7 @@ const (
 func testJobs(s *server) {
 	job(s, RoleAdmin, "/v1/osimages/{name}/test", "Boot a version of an osimage in a virtual machine on this head",
 		func(ctx context.Context, by inventory.Asker, image string, r TestRequest, progress func(JobEvent)) error {
-			tests, ok := backend(ctx).(TestBackend)
-			if !ok {
-				return inventory.Errorf(inventory.KindRefused, "osimage", image, "this server cannot test osimages")
-			}
-			return tests.TestImage(ctx, by, image, r, progress)
+			return backend(ctx).TestImage(ctx, by, image, r, progress)
 		})
 	job(s, RoleAdmin, "/v1/osimages/{name}/tested-pack", "Build an osimage, and publish the version if it passes its test",
 		func(ctx context.Context, by inventory.Asker, image string, r PackRequest, progress func(JobEvent)) error {

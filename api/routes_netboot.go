@@ -12,7 +12,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// UploadBackend stores the files of netboot entries. It is an optional part of a [Backend].
+// UploadBackend stores the files of netboot entries.
 type UploadBackend interface {
 	// Upload stores a file, which must have the hash and the size.
 	Upload(ctx context.Context, sha256 string, size int64, content io.Reader) error
@@ -127,11 +127,7 @@ func uploadRoute(s *server) {
 	})
 }
 
-func upload(backend Backend, r *http.Request) error {
-	b, ok := backend.(UploadBackend)
-	if !ok {
-		return inventory.NotFound("cluster", "general")
-	}
+func upload(b UploadBackend, r *http.Request) error {
 	if r.ContentLength < 0 || r.ContentLength > inventory.MaxUpload {
 		return inventory.Errorf(inventory.KindInvalid, "netboot", "", "an upload needs a Content-Length of at most %d GiB", inventory.MaxUpload>>30)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// TreeBackend creates the trees of osimages on the local head. It is an optional part of a [Backend].
+// TreeBackend creates the trees of osimages on the local head.
 type TreeBackend interface {
 	// ImportImage replaces the tree of an osimage with a container image or a tar file, and packs it. A missing osimage is added.
 	ImportImage(ctx context.Context, by inventory.Asker, image string, r ImportImageRequest, progress func(JobEvent)) error
@@ -55,11 +55,7 @@ func treeJobs(s *server) {
 func treeJob[R any](do func(TreeBackend, context.Context, inventory.Asker, string, R, func(JobEvent)) error,
 ) func(context.Context, inventory.Asker, string, R, func(JobEvent)) error {
 	return func(ctx context.Context, by inventory.Asker, image string, r R, progress func(JobEvent)) error {
-		trees, ok := backend(ctx).(TreeBackend)
-		if !ok {
-			return inventory.Errorf(inventory.KindRefused, "osimage", image, "this server cannot create image directories")
-		}
-		return do(trees, ctx, by, image, r, progress)
+		return do(backend(ctx), ctx, by, image, r, progress)
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/clustervision/luna/internal/node/nodestate"
 )
 
-// BriefStatesBackend returns the states for lists of nodes. It is an optional part of a [Backend].
+// BriefStatesBackend returns the states for lists of nodes.
 type BriefStatesBackend interface {
 	// BriefStates is like States, but leaves out the comparison of settings, which renders the templates of every node.
 	BriefStates(ctx context.Context, names []string) []nodestate.NodeState
@@ -22,7 +22,7 @@ func (s *server) states() {
 	on(s, RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *statesQuery) (*body[[]nodestate.NodeState], error) {
 		states := backend(ctx).States
 		if in.Brief {
-			states = s.briefStates
+			states = backend(ctx).BriefStates
 		}
 		if in.Names == "" {
 			return &body[[]nodestate.NodeState]{states(ctx, nil)}, nil
@@ -37,13 +37,6 @@ func (s *server) states() {
 		}
 		return &body[[]nodestate.NodeState]{states(ctx, names)}, nil
 	})
-}
-
-func (s *server) briefStates(ctx context.Context, names []string) []nodestate.NodeState {
-	if b, ok := backend(ctx).(BriefStatesBackend); ok {
-		return b.BriefStates(ctx, names)
-	}
-	return backend(ctx).States(ctx, names)
 }
 
 // BriefStates is like [Client.States], but quicker, because the head can leave out the field Settings.

@@ -42,11 +42,7 @@ func (s *server) nodePorts() {
 		Name string `path:"name" doc:"name of the switch"`
 	},
 	) (*body[[]NodePort], error) {
-		b, ok := backend(ctx).(PortBackend)
-		if !ok {
-			return &body[[]NodePort]{[]NodePort{}}, nil
-		}
-		r, err := b.NodePorts(ctx, in.Name)
+		r, err := backend(ctx).NodePorts(ctx, in.Name)
 		return &body[[]NodePort]{r}, err
 	})
 }

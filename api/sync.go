@@ -14,28 +14,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// SyncBackend records the results of syncs. It is an optional part of a [Backend].
-type SyncBackend interface {
-	RecordSyncs(ctx context.Context, receipts []nodesync.Receipt) error
-}
-
-// recorder passes records to the backend of a request, which may not support them.
-type recorder struct{}
-
-func (recorder) RecordSyncs(ctx context.Context, receipts []nodesync.Receipt) error {
-	if b, ok := backend(ctx).(SyncBackend); ok {
-		return b.RecordSyncs(ctx, receipts)
-	}
-	return inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot record syncs")
-}
-
-func (recorder) RecordSurveys(ctx context.Context, surveys []nodesync.Survey) error {
-	if b, ok := backend(ctx).(nodesync.Recorder); ok {
-		return b.RecordSurveys(ctx, surveys)
-	}
-	return inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot record missing interfaces")
-}
-
 // addReceipts gives a receipt to each node whose recorded files differ from those in its setup.
 func addReceipts(inv *inventory.Inventory, nodes []*inventory.Node, setups nodesync.Setups) {
 	settings := nodeconfig.Of(inv)
@@ -94,10 +72,10 @@ func syncRoutes(s *server) {
 		return setups, err
 	}
 	on(s, RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]nodesync.Receipt]) (*none, error) {
-		return &none{}, recorder{}.RecordSyncs(ctx, in.Body)
+		return &none{}, backend(ctx).RecordSyncs(ctx, in.Body)
 	})
 	on(s, RoleOperator, "POST", "/v1/surveys", "Record which configured network cards running nodes lack", func(ctx context.Context, in *body[[]nodesync.Survey]) (*none, error) {
-		return &none{}, recorder{}.RecordSurveys(ctx, in.Body)
+		return &none{}, backend(ctx).RecordSurveys(ctx, in.Body)
 	})
 	on(s, RoleAdmin, "GET", "/v1/nodes/{name}/setup", "Show the files and accounts of nodes, with their secrets", func(ctx context.Context, in *struct {
 		Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
@@ -130,7 +108,7 @@ func syncRoutes(s *server) {
 				progress(JobEvent{Phase: phaseSync, Message: text})
 			}
 			done := func(result nodesync.SyncResult) { progress(JobEvent{Phase: phaseSync, Sync: &result}) }
-			if err := nodesync.RunRecorded(ctx, setups, login, r, recorder{}, done); err != nil {
+			if err := nodesync.RunRecorded(ctx, setups, login, r, backend(ctx), done); err != nil {
 				progress(JobEvent{Phase: phaseSync, Message: SyncNotRecorded + err.Error()})
 			}
 			progress(JobEvent{Phase: JobDone})

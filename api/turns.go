@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// TurnBackend keeps the results of canaries for all rollouts. It is an optional part of a [RedeployBackend].
+// TurnBackend keeps the results of canaries for all rollouts.
 type TurnBackend interface {
 	// AddStandings completes deployments. If the caller asks for no turns, an unproven canary also becomes a refusal.
 	AddStandings(inv *inventory.Inventory, all []Deployment, asksForTurns bool)
@@ -20,34 +20,24 @@ type TurnBackend interface {
 	Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error)
 }
 
-var errNoTurns = inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot redeploy nodes")
-
 func turnRoutes(s *server) {
 	// A thousand commands can wait for one canary, so this request is much cheaper than a deployment.
 	on(s, RoleOperator, "GET", "/v1/turns/{name}", "List the selected nodes on which a rollout works", func(ctx context.Context, in *named) (*body[[]string], error) {
-		b, ok := backend(ctx).(TurnBackend)
-		if !ok {
-			return nil, errNoTurns
-		}
 		inv := backend(ctx).View()
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err
 		}
-		return &body[[]string]{b.Busy(inv, nodes)}, nil
+		return &body[[]string]{backend(ctx).Busy(inv, nodes)}, nil
 	})
 	on(s, RoleOperator, "POST", "/v1/turns", "Record the results of a rollout, and ask which nodes may restart", func(ctx context.Context, in *body[canary.TurnRequest]) (*body[canary.Turns], error) {
-		b, ok := backend(ctx).(TurnBackend)
-		if !ok {
-			return nil, errNoTurns
-		}
 		if in.Body.Overrule != nil && !in.Body.Plan {
 			if c := caller(ctx); c.Role < RoleAdmin {
 				return nil, denied(c, RoleAdmin)
 			}
 			actionOf(ctx).begin("POST /v1/turns (overrule)", inventory.CompressHostlist(in.Body.Overrule))
 		}
-		answer, err := b.Turns(ctx, in.Body)
+		answer, err := backend(ctx).Turns(ctx, in.Body)
 		return &body[canary.Turns]{answer}, err
 	})
 }

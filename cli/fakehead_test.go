@@ -483,3 +483,15 @@ func (h *testHead) serve(t testing.TB) string {
 	})
 	return dir + "/s"
 }
+
+func (h *testHead) BriefStates(ctx context.Context, names []string) []nodestate.NodeState {
+	return h.States(ctx, names)
+}
+
+func (h *testHead) NodePorts(context.Context, string) ([]api.NodePort, error) {
+	return []api.NodePort{}, nil
+}
+
+func (h *testHead) BMCFacts(context.Context, []*inventory.Node) map[string]inventory.BMCFacts {
+	return map[string]inventory.BMCFacts{}
+}

@@ -127,7 +127,7 @@ func (s *Steps) RecordRestart(ctx context.Context, n *inventory.Node, r api.Rest
 	return s.mesh.Do(ctx, s.mesh.Self(), inventory.RecordStatus{Statuses: records})
 }
 
-// RecordSyncs implements [api.SyncBackend].
+// RecordSyncs implements [nodesync.Recorder].
 func (s *Steps) RecordSyncs(ctx context.Context, receipts []nodesync.Receipt) error {
 	inv := s.mesh.View()
 	var c inventory.RecordStatus

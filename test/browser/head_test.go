@@ -252,3 +252,7 @@ func (h *fakeHead) Status(context.Context) (api.ClusterStatus, error) {
 	}
 	return s, nil
 }
+
+func (h *fakeHead) BriefStates(ctx context.Context, names []string) []nodestate.NodeState {
+	return h.States(ctx, names)
+}
