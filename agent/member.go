@@ -141,7 +141,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	m.power = power.New(m.mesh, m.logins)
 	m.switches = switches.New(m.mesh)
 	m.events = observe.New(m.mesh)
-	if m.console, err = console.NewWith(m.mesh, m.power); err != nil {
+	if m.console, err = console.New(m.mesh, m.power); err != nil {
 		return nil, err
 	}
 	m.page = web.New(web.Options{

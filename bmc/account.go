@@ -93,15 +93,10 @@ func (a *Accounts) Had(user string) bool {
 	return a.redfish != nil && user != a.Login.User && a.redfish.named(user) != nil
 }
 
-// Set is [Accounts.SetWithTypes] without further types.
-func (a *Accounts) Set(ctx context.Context, want Account) error {
-	return a.SetWithTypes(ctx, want, nil)
-}
-
-// SetWithTypes creates or changes the account with the name, makes the account an administrator, and adds [Accounts.Types]. Only a
+// Set creates or changes the account with the name, makes the account an administrator, and adds [Accounts.Types]. Only a
 // new login proves the change. After any error, the BMC can have the old or the new password: a BMC can decline the repetition of a
 // request whose answer was lost.
-func (a *Accounts) SetWithTypes(ctx context.Context, want Account, types []string) error {
+func (a *Accounts) Set(ctx context.Context, want Account, types []string) error {
 	if a.redfish == nil {
 		return a.ipmi.setAccount(ctx, want)
 	}

@@ -9,28 +9,22 @@ import (
 
 // This file disables a user, and checks that the user cannot log in.
 
-// Disable is [Accounts.DisableAndCheck] without a login.
-func (a *Accounts) Disable(ctx context.Context, user string) error {
-	_, err := a.DisableAndCheck(ctx, user)
-	return err
-}
-
-// DisableAndCheck disables the account of another user in each protocol, and reads the account back. It also tries to log in with the
+// Disable disables the account of another user in each protocol, and reads the account back. It also tries to log in with the
 // passwords that the user may have, the most probable one first. Redfish gets only the first password, because it counts failed
 // logins. A login that still works is an error, and so is a user that no protocol knows.
 //
 // isChecked reports that each protocol has refused a login for another reason than a wrong password.
-func (a *Accounts) DisableAndCheck(ctx context.Context, user string, passwords ...string) (isChecked bool, err error) {
+func (a *Accounts) Disable(ctx context.Context, user string, passwords ...string) (isChecked bool, err error) {
 	return a.disable(ctx, user, passwords, passwords)
 }
 
-// DisableAgain is [Accounts.DisableAndCheck] for a user that has passed the check before. If Redfish still shows the user as
+// DisableAgain is [Accounts.Disable] for a user that has passed the check before. If Redfish still shows the user as
 // disabled, only IPMI gets the passwords: a refusal in Redfish would prove nothing, and would count as a failed login.
 func (a *Accounts) DisableAgain(ctx context.Context, user string, passwords ...string) (isChecked bool, err error) {
 	if a.Had(user) && a.redfish.named(user).disabled() {
 		return a.disable(ctx, user, nil, passwords)
 	}
-	return a.DisableAndCheck(ctx, user, passwords...)
+	return a.Disable(ctx, user, passwords...)
 }
 
 func (a *Accounts) disable(ctx context.Context, user string, forRedfish, forIPMI []string) (isChecked bool, err error) {

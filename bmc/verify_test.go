@@ -67,7 +67,7 @@ func TestDisableOverIPMI(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			to := tt.bmc.start(t)
-			_, err := openAccounts(t, to).DisableAndCheck(t.Context(), tt.user, tt.password)
+			_, err := openAccounts(t, to).Disable(t.Context(), tt.user, tt.password)
 			if !strings.Contains(fmt.Sprint(err), tt.want) {
 				t.Errorf("got %v, want %s", err, tt.want)
 			}
@@ -89,7 +89,7 @@ func TestPasswordOfUserOne(t *testing.T) {
 			t.Fatal(err)
 		}
 		next := bmc.Login{User: "root", Password: "another"}
-		err = session.Set(t.Context(), bmc.Account{Login: next, ID: 3})
+		err = session.Set(t.Context(), bmc.Account{Login: next, ID: 3}, nil)
 		session.Close()
 		if _, refused := bmc.Do(t.Context(), to.With(next), bmc.Status); err != nil || refused != nil {
 			t.Errorf("with the answers %v: %v, and the login gives %v", a, err, refused)
@@ -164,12 +164,12 @@ func TestDisableOverRedfish(t *testing.T) {
 			}
 			_, to := redfishBMC(t, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{AdmitsDisabled: tt.lies}, Intercept: count})
 			second := bmc.Login{User: "second", Password: "Second-1"}
-			if err := openAccounts(t, to).Set(t.Context(), bmc.Account{Login: second, ID: 3}); err != nil {
+			if err := openAccounts(t, to).Set(t.Context(), bmc.Account{Login: second, ID: 3}, nil); err != nil {
 				t.Fatal(err)
 			}
 			session := openAccounts(t, to.With(second))
 			logins.Store(0)
-			got := fmt.Sprint(session.DisableAndCheck(t.Context(), to.User, tt.password))
+			got := fmt.Sprint(session.Disable(t.Context(), to.User, tt.password))
 			if !strings.Contains(got, tt.want) || logins.Load() != tt.logins {
 				t.Errorf("got %s after %d logins, want %s after %d", got, logins.Load(), tt.want, tt.logins)
 			}
@@ -192,10 +192,10 @@ func TestDisableAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			sim, redfish := redfishBMC(t, redfishsim.Config{})
-			if err := openAccounts(t, redfish).Set(t.Context(), bmc.Account{Login: bmc.Login{User: "root", Password: "0penBmc"}}); err != nil {
+			if err := openAccounts(t, redfish).Set(t.Context(), bmc.Account{Login: bmc.Login{User: "root", Password: "0penBmc"}}, nil); err != nil {
 				t.Fatal(err)
 			}
-			if err := openAccounts(t, redfish).Disable(t.Context(), "root"); err != nil {
+			if _, err := openAccounts(t, redfish).Disable(t.Context(), "root"); err != nil {
 				t.Fatal(err)
 			}
 			to := tt.bmc.start(t)

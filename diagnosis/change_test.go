@@ -239,7 +239,8 @@ func TestAllChangesThatReachedTheNode(t *testing.T) {
 		for _, c := range f.Remedies {
 			var id uint64
 			_, err := fmt.Sscanf(c.Command, "luna undo %d", &id)
-			if err == nil && (!slices.Contains(want, s.words[id]) || fsm.CheckUndo(s.View(), id) != nil) {
+			_, refusal := fsm.PreviewUndo(s.View(), id)
+			if err == nil && (!slices.Contains(want, s.words[id]) || refusal != nil) {
 				r.Errorf("%s reverts %q", c.Command, s.words[id])
 			}
 		}

@@ -11,13 +11,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// CheckUndo returns the error with which the state machine would refuse the undo of a log entry. The state does not change.
-func CheckUndo(inv *inventory.Inventory, entry uint64) error {
-	tx := inv.Fork()
-	defer tx.Abort()
-	return undoChange(tx, inventory.UndoChange{Entry: entry})
-}
-
 // PreviewUndo returns the inventory after the undo of a log entry, without changing the state.
 func PreviewUndo(inv *inventory.Inventory, entry uint64) (*inventory.Inventory, error) {
 	tx := inv.Fork()

@@ -83,11 +83,6 @@ func describe(object string, names []string) string {
 
 // Losses returns warnings about side effects of a command: nodes that lose their MAC address to a different node,
 // nodes and devices that lose an address, settings that move with a network, and groups whose nodes cannot reach a head. now is the state after the command.
-func Losses(c Command, changes []Change, now *Inventory) []string {
-	return IntentOf(c).Losses(changes, now)
-}
-
-// Losses is like the function [Losses], for the command of the Intent.
 func (i Intent) Losses(changes []Change, now *Inventory) []string {
 	l := losses{now: now, without: map[string][]string{}, moved: map[string][]string{}, example: map[string]string{}}
 	var unreachable, moved []string

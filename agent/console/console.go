@@ -55,11 +55,8 @@ type Console struct {
 	streams map[io.Closer]struct{} // of users; nil after the end of Run
 }
 
-// New returns a Console. The caller must call Run.
-func New(m *mesh.Mesh) (*Console, error) { return NewWith(m, power.New(m, power.NewLogins(m))) }
-
-// NewWith is like New. The Console shares the pinned keys and the refused logins with a Controller.
-func NewWith(m *mesh.Mesh, p *power.Controller) (*Console, error) {
+// New returns a Console that shares the pinned keys and the refused logins with a Controller. The caller must call Run.
+func New(m *mesh.Mesh, p *power.Controller) (*Console, error) {
 	bmcs, err := bmc.NewConsoles()
 	return &Console{mesh: m, bmcs: bmcs, power: p, ports: map[inventory.ID]*port{}, streams: map[io.Closer]struct{}{}}, err
 }

@@ -165,7 +165,7 @@ func (s *setup) change(ctx context.Context, want bmc.Login, rotation int) error 
 	}
 	sameUser, existed := want.User == old.Login.User, old.Had(want.User)
 	limited, cancel := context.WithTimeout(ctx, changeTimeout)
-	failed := old.SetWithTypes(limited, bmc.Account{Login: want, ID: s.settings.UserID}, s.types)
+	failed := old.Set(limited, bmc.Account{Login: want, ID: s.settings.UserID}, s.types)
 	cancel()
 	s.guard.written = want
 	var err error

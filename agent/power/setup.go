@@ -147,7 +147,7 @@ func (s *setup) disable(ctx context.Context, factory inventory.BMCLogin) error {
 		s.report.Kept = factory.User
 		return nil
 	}
-	disable, passwords := s.session.DisableAndCheck, []string{factory.Password}
+	disable, passwords := s.session.Disable, []string{factory.Password}
 	switch {
 	case s.changes.Factory.User == factory.User && s.changes.FactoryPassword != "": // this password has worked
 		passwords = slices.Compact([]string{s.changes.FactoryPassword, factory.Password})

@@ -34,9 +34,6 @@ func (r *Regexp) ExpandString(dst []byte, template, s string, match []int) []byt
 	return r.compiled().ExpandString(dst, template, s, match)
 }
 
-// Find calls [regexp.Regexp.Find].
-func (r *Regexp) Find(b []byte) []byte { return r.compiled().Find(b) }
-
 // FindAllString calls [regexp.Regexp.FindAllString].
 func (r *Regexp) FindAllString(s string, n int) []string { return r.compiled().FindAllString(s, n) }
 

@@ -15,8 +15,6 @@ const (
 	NoNetbootFile = "cannot start, because no head has"
 	// ImageRollback begins the command that takes a version away from a whole osimage. The heads send it since 0b8a2b7.
 	ImageRollback = "luna osimage rollback "
-	// NoDryRun is a part of the refusal of a dry run. Only the heads of e94f7f4 send it.
-	NoDryRun = "this cannot be tried dry"
 	// SlurmPrefix begins Luna's part of the reason of a node in Slurm, and SlurmResumed is this part after a RESUME. Slurm stores
 	// both since 2.0.0.
 	SlurmPrefix  = "luna: "
