@@ -77,7 +77,7 @@ var mayImport = map[string][]string{
 		"agent/config", "agent/mesh", "api", "diagnosis", "internal/formats/backup", "internal/image/qemu", "internal/install/plan", "internal/node/boothistory",
 		"internal/node/nodeconfig", "internal/node/nodesync", "internal/settings/bootpath", "internal/settings/render", "inventory", "internal/node/nodestate",
 	},
-	"cmd/luna":         {"agent", "cli", "cmd/luna/internal/firstgc", "consensus", "internal/text/textfile", "agent/config", "internal/image/sandbox"},
+	"cmd/luna":         {"agent", "cli", "cmd/luna/internal/firstgc", "consensus", "internal/text/textfile", "agent/config", "internal/image/sandbox", "inventory"},
 	"cmd/luna-install": {"installer", "internal/install/plan", "smallinitrd"},
 
 	"cmd/luna/internal/firstgc": {},
