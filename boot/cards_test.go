@@ -95,7 +95,7 @@ func TestTokenOfACard(t *testing.T) {
 	for _, machine := range []uint64{0, 7} {
 		issuer, s := newServer(t), newServer(t)
 		tx := issuer.inv.Begin()
-		tx.Enter(inventory.FormatMachines, time.Time{})
+		tx.Enter(inventory.FormatVersion, time.Time{})
 		tx.Put(&inventory.Status{Node: 51, Machine: machine})
 		issuer.inv = tx.Commit(2)
 		s.inv = issuer.inv

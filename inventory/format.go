@@ -31,19 +31,6 @@ const FormatVersion = 12
 // PreviousFormat is the format of the previous release. Heads of that release are upgraded one at a time.
 const PreviousFormat = 11
 
-// The first format of each rule that code outside the state machine still depends on.
-const (
-	FormatSignedBoot      = 8
-	FormatAccountDates    = 9
-	FormatRollouts        = 9
-	FormatSentSettings    = 10
-	FormatFailedVersions  = 10
-	FormatMachines        = 10
-	FormatStaging         = 11
-	FormatVersionContents = 11
-	FormatMaintenance     = 11
-)
-
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
 const ObsoleteFormat = 2
 

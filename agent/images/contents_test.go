@@ -37,7 +37,7 @@ func packerWithRPM(t *testing.T, format int) *packer {
 }
 
 func TestPackageListIsAStep(t *testing.T) {
-	p := packerWithRPM(t, inventory.FormatVersionContents)
+	p := packerWithRPM(t, inventory.FormatVersion)
 	first := p.packageList(t.Context())
 	imagetest.Write(t, p.osimage.Path, map[string]string{"etc/motd": "hello"})
 	if got := p.packageList(t.Context()); got != first || got == "" {

@@ -35,9 +35,6 @@ func (s *Steps) EndLapsedTurns(ctx context.Context) error {
 
 // AddStandings implements [api.TurnBackend].
 func (s *Steps) AddStandings(inv *inventory.Inventory, all []api.Deployment, asksForTurns bool) {
-	if inv.Format() < inventory.FormatRollouts {
-		return
-	}
 	view := canary.NewView(inv, s.mesh.Clocks.Now())
 	for i := range all {
 		d := &all[i]
