@@ -8,7 +8,7 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 )
 
@@ -16,7 +16,7 @@ func TestOldAddressesStayReserved(t *testing.T) {
 	t.Parallel()
 	a := newSmallSite(t, nil)
 	n1, _ := a.head.View().Node("n1")
-	report(t, a.head, n1, boot.Report{Stage: boot.StageSuccess})
+	report(t, a.head, n1, plan.Report{Stage: plan.StageSuccess})
 
 	if out := a.luna("node delete n2"); out != "" {
 		t.Errorf("a node that has never booted keeps an address: %s", out)
@@ -50,7 +50,7 @@ func TestMachineGetsItsAddressesBack(t *testing.T) {
 	a := newSmallSite(t, nil)
 	a.luna("node set n2 mac=52:54:00:00:00:02")
 	n2, _ := a.head.View().Node("n2")
-	report(t, a.head, n2, boot.Report{Stage: boot.StageSuccess})
+	report(t, a.head, n2, plan.Report{Stage: plan.StageSuccess})
 
 	a.luna("node delete n[1-2]", "10.1.0.2, 10.2.0.2 stay reserved")
 	a.luna("node add other group=g mac=52:54:00:00:00:02")
@@ -68,7 +68,7 @@ func TestFullNetworkNamesReservations(t *testing.T) {
 	a := newSmallSite(t, nil)
 	a.luna("network set far network=10.2.0.0/29 ns_ip=10.2.0.6 reservedips=10.2.0.3,10.2.0.4,10.2.0.5")
 	n1, _ := a.head.View().Node("n1")
-	report(t, a.head, n1, boot.Report{Stage: boot.StageSuccess})
+	report(t, a.head, n1, plan.Report{Stage: plan.StageSuccess})
 	a.luna("node delete n1", "stay reserved")
 	a.refused("node add n3 -g g", "has none left", "luna address list")
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/agent/agenttest"
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -29,7 +29,7 @@ func TestFilesInThePlan(t *testing.T) {
 		_, err := alone.Delete(t.Context(), "file", "/etc/none")
 		return inventory.AsError(err).Kind == inventory.KindUnavailable
 	})
-	var plan boot.Plan
+	var plan plan.Plan
 	agenttest.Eventually(t, timeout, "the head gives the plan", func() bool { return json.Unmarshal([]byte(s.fetch(alone, "n2", "plan")), &plan) == nil })
 	if got := plan.Setup; got == nil || len(got.Files) != 1 || string(got.Files[0].Content) != "hunter2n2" || got.Files[0].Mode != 0o600 || got.Accounts[0].Password != "$6$salt$hash" {
 		t.Errorf("the setup from a head without a quorum is %+v", got)

@@ -125,7 +125,7 @@ func TestNetbootOnce(t *testing.T) {
 	s.luna(s.undoLast())
 	s.answers(0, s.scriptPath()+"&arch=i386", "it needs UEFI for x86_64")
 	s.restart(startsTool)
-	s.restart(boot.MessageLocalBoot)
+	s.restart(inventory.MessageLocalBoot)
 }
 
 // TestNetbootOnceWithAQuickRestart: the tickets of one second are equal.
@@ -176,7 +176,7 @@ func TestPartscriptWaitsAfterAnEntry(t *testing.T) {
 	s.luna("netboot set tool after=disk")
 	s.luna("node set n1 netboot=tool", "sets localboot=yes")
 	s.restart(startsTool)
-	s.restart(boot.MessageLocalBoot)
+	s.restart(inventory.MessageLocalBoot)
 	s.luna("node set n1 localboot=no netboot=", waits)
 	s.restart(waits)
 	if plan := s.fetch(s.head, "n1", "plan"); !strings.Contains(plan, waits) {

@@ -15,7 +15,6 @@ import (
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
@@ -194,7 +193,7 @@ func TestPowerWithPasswords(t *testing.T) {
 		t.Errorf("the node gets the earlier password %q again", now.Password)
 	}
 	n, _ := h.View().Node("node001")
-	report(t, h, n, boot.Report{Stage: boot.StageSuccess, BMC: &now})
+	report(t, h, n, plan.Report{Stage: plan.StageSuccess, BMC: new(plan.BMCLogin(now))})
 	recorded("a report", now)
 	sim.Stop()
 	bmcsim.Start(t, at, now.User, now.Password)
@@ -229,7 +228,7 @@ func TestPowerWithPasswords(t *testing.T) {
 }
 
 // report sends the report of a node, with the token of the boot.
-func report(t *testing.T, h *agenttest.Head, n *inventory.Node, r boot.Report) {
+func report(t *testing.T, h *agenttest.Head, n *inventory.Node, r plan.Report) {
 	t.Helper()
 	body, err := json.Marshal(r)
 	noError(t, err)
@@ -288,7 +287,7 @@ func TestReportedVLAN(t *testing.T) {
 	h.Do(t, inventory.Apply{Document: kit.Document(`{"nodes": {"node001": {"mac": "52:54:00:00:00:01"}}}`)})
 	n, _ := h.View().Node("node001")
 	for _, id := range []int{11, 0} {
-		report(t, h, n, boot.Report{Stage: boot.StageSetupBMC, BMCVLAN: &id})
+		report(t, h, n, plan.Report{Stage: plan.StageSetupBMC, BMCVLAN: &id})
 		agenttest.Eventually(t, 10*time.Second, fmt.Sprint("the record of VLAN ", id), func() bool { return h.View().RecordedVLAN(n) == id })
 	}
 }

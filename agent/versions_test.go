@@ -134,7 +134,7 @@ func (s versionSite) boots(version string, nodes ...string) {
 					s.Fatalf("%s, %s: %s does not boot %s:\n%s", h.Name, kind, node, version, script)
 				}
 			}
-			var plan boot.Plan
+			var plan plan.Plan
 			if text := s.fetch(h, node, "plan"); json.Unmarshal([]byte(text), &plan) != nil || plan.ImageVersion != version {
 				s.Fatalf("%s: the plan of %s does not install %s: %s", h.Name, node, version, text)
 			}

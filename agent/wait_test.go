@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/agenttest"
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -22,7 +22,7 @@ func TestWaitIsExplained(t *testing.T) {
 		"groups": {"g": {"osimage": "compute", "interfaces": {"BOOTIF": {"4": "near"}}}},
 		"nodes": {"n1": {"group": "g", "mac": "52:54:00:00:00:01"}, "n2": {"group": "g", "mac": "52:54:00:00:00:02"}}}`)})
 	for n := range h.View().Nodes() {
-		report(t, h, n, boot.Report{Stage: boot.StageSuccess})
+		report(t, h, n, plan.Report{Stage: plan.StageSuccess})
 		h.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: n.Name, Status: nodestate.Ping(true, time.Now().UTC())}}})
 	}
 	a := administrator{t, h}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -50,7 +51,7 @@ func TestVLANOfTheBMC(t *testing.T) {
 			if got := fmt.Sprintf("%s %d", p.VLANArgument(), p.FormerVLAN); got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
-			if script := InstallScript(Plan{BMC: p}, Masked); strings.Contains(script, "vlan id") != (tt.want != " 0") {
+			if script := InstallScript(plan.Plan{BMC: p}, Masked); strings.Contains(script, "vlan id") != (tt.want != " 0") {
 				t.Errorf("the script is\n%s", script)
 			}
 		})

@@ -104,20 +104,14 @@ func cardsOf(inv *inventory.Inventory, n *inventory.Node) string {
 	return strings.Join(ids, ",")
 }
 
-// The beginnings of the messages of a node whose GRUB has given up a version.
-const (
-	MessageKernelRefused = released.KernelRefused
-	MessageInitrdRefused = released.InitrdRefused
-)
-
 // grubFailure returns the message for a GRUB that has failed repeatedly in a step, while the head answered.
 func grubFailure(step, image string, v *inventory.ImageVersion) string {
 	of := fmt.Sprintf(" of osimage '%s', version %s: ", image, v.ID)
 	switch {
 	case v.SecureBoot.UnsignedKernel:
-		return MessageKernelRefused + of + "the kernel has no signature"
+		return released.KernelRefused + of + "the kernel has no signature"
 	case step == "kernel":
-		return MessageKernelRefused + of + "the shim does not trust the signature of the kernel, or the kernel is damaged"
+		return released.KernelRefused + of + "the shim does not trust the signature of the kernel, or the kernel is damaged"
 	}
-	return MessageInitrdRefused + of + "the firmware has too little memory for the initrd, or does not trust the signature of the kernel"
+	return released.InitrdRefused + of + "the firmware has too little memory for the initrd, or does not trust the signature of the kernel"
 }

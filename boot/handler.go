@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/topology"
 	setups "github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
@@ -53,7 +54,7 @@ type HandlerConfig struct {
 	StartNetboot func(ctx context.Context, c inventory.StartNetboot, from netip.Addr) error
 	// Report receives the reports of nodes. It may block for some seconds, until the end of an installation is
 	// stored.
-	Report func(node *inventory.Node, r Report)
+	Report func(node *inventory.Node, r plan.Report)
 	// Sent is called when a node gets a boot script or a plan from the inventory. part is inventory.SentScript or inventory.SentPlan.
 	Sent   func(inv *inventory.Inventory, node *inventory.Node, part string)
 	Logger *slog.Logger

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -68,8 +69,8 @@ func (h signedFiles) bootScript(q signedRequest) string {
 		return render("grub-unknown", wait)
 	}
 	report := s.bootRequest(n)
-	if report.isLocal() { // see program
-		return render("grub-restart", script{Reason: n.Name + " " + MessageLocalBoot})
+	if isLocal(report) { // see program
+		return render("grub-restart", script{Reason: n.Name + " " + inventory.MessageLocalBoot})
 	}
 	data, err := grubKernel(s, n, q.ticket)
 	if step, version, _ := strings.Cut(query.Get("failed"), "-"); err == nil && version == data.Version {
@@ -81,7 +82,7 @@ func (h signedFiles) bootScript(q signedRequest) string {
 		err, wait.Retry = errors.New(grubFailure(step, data.Image, v)), !v.SecureBoot.UnsignedKernel
 	}
 	if err != nil {
-		report = Report{Stage: StageBootRequest, Failed: true, Message: err.Error()}
+		report = plan.Report{Stage: inventory.StageRequest, Failed: true, Message: err.Error()}
 	}
 	if q.Method != http.MethodHead {
 		h.reportScript(s, n, report)
@@ -99,7 +100,7 @@ func (h signedFiles) bootScript(q signedRequest) string {
 }
 
 // isLocal reports whether the node of the report boots from its disk.
-func (r Report) isLocal() bool { return r.Message == MessageLocalBoot }
+func isLocal(r plan.Report) bool { return r.Message == inventory.MessageLocalBoot }
 
 // identify makes an unknown machine a node, by the name in node= or by its switch port. The result says why the name was
 // refused. GRUB never renews its lease, so each request of a waiting machine does.

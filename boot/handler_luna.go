@@ -11,17 +11,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
-)
-
-// The stages before the installer runs, with the names of Luna 1.2.
-const (
-	StageMACAssigned = nodestate.StageMACAssigned // a user has selected the name of this node in the boot menu
-	StageBootRequest = inventory.StageRequest     // the machine has received its boot script
 )
 
 const (
@@ -149,14 +144,14 @@ func nodeWithNIC(inv *inventory.Inventory, hwdata string) (*inventory.Node, bool
 
 // bootRequest returns the report that the node has requested its boot script. The report has failed if the node
 // cannot boot.
-func (s Site) bootRequest(n *inventory.Node) Report {
-	r := Report{Stage: StageBootRequest}
+func (s Site) bootRequest(n *inventory.Node) plan.Report {
+	r := plan.Report{Stage: inventory.StageRequest}
 	if s.sendsToDisk(n) {
-		r.Message = MessageLocalBoot
+		r.Message = inventory.MessageLocalBoot
 	} else if data, err := s.kernel(n, masked); err != nil {
 		r.Failed, r.Message = true, err.Error()
 	} else if n.Service {
-		r.Message = MessageService
+		r.Message = nodestate.MessageService
 	} else if bootpath.NoInstallerStarted(s.Inventory, n) {
 		r.CompleteInitrd = data.Version
 	}
@@ -164,9 +159,9 @@ func (s Site) bootRequest(n *inventory.Node) Report {
 }
 
 // reportScript reports the request for a boot script, and the settings in the script.
-func (h *Handler) reportScript(s Site, n *inventory.Node, r Report) {
+func (h *Handler) reportScript(s Site, n *inventory.Node, r plan.Report) {
 	h.Report(n, r)
-	if !r.Failed && !r.isLocal() {
+	if !r.Failed && !isLocal(r) {
 		h.Sent(s.Inventory, n, inventory.SentScript)
 	}
 }
@@ -206,7 +201,7 @@ func claim(ctx context.Context, h *Handler, n *inventory.Node, mac inventory.MAC
 	}
 	h.Logger.Info("MAC address assigned from the boot menu", "node", n.Name, "mac", mac, "addr", from)
 	if claimed, ok := h.View().NodeByMAC(mac); ok {
-		h.Report(claimed, Report{Stage: StageMACAssigned})
+		h.Report(claimed, plan.Report{Stage: nodestate.StageMACAssigned})
 	}
 	return 0, nil
 }
@@ -223,7 +218,7 @@ func (h *Handler) install(w http.ResponseWriter, r *http.Request) {
 	if q := r.URL.Query(); q.Has("status") {
 		// As in Luna 1.2, a report that is not accepted is dropped without an error.
 		if stage := q.Get("status"); installer && stageRE.MatchString(stage) {
-			h.Report(n, token.finish(Report{Stage: stage}))
+			h.Report(n, token.finish(plan.Report{Stage: stage}))
 		}
 		send(w, plain, nil)
 		return
@@ -231,7 +226,7 @@ func (h *Handler) install(w http.ResponseWriter, r *http.Request) {
 	if installer && delays(w, h.Delay()) {
 		return
 	}
-	plan, err := s.Plan(n, "")
+	p, err := s.Plan(n, "")
 	if err != nil {
 		refuse(w, http.StatusNotFound, "%v", err)
 		return
@@ -239,9 +234,9 @@ func (h *Handler) install(w http.ResponseWriter, r *http.Request) {
 	detail := Masked
 	if installer {
 		detail = Full
-		h.Report(n, Report{Stage: StageRequest, Version: plan.ImageVersion})
+		h.Report(n, plan.Report{Stage: plan.StageRequest, Version: p.ImageVersion})
 	}
-	send(w, plain, []byte(InstallScript(plan, detail)))
+	send(w, plain, []byte(InstallScript(p, detail)))
 }
 
 // status receives a report of the installer.
@@ -261,7 +256,7 @@ func (h *Handler) status(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, "the report cannot be read: %v", err)
 		return
 	}
-	var report Report
+	var report plan.Report
 	if err := json.Unmarshal(body, &report); err != nil {
 		refuse(w, http.StatusBadRequest, "the report is not valid JSON: %v", err)
 		return
@@ -274,7 +269,7 @@ func (h *Handler) status(w http.ResponseWriter, r *http.Request) {
 		unauthorized(w, fmt.Errorf("node '%s': %w", n.Name, refused))
 		return
 	}
-	if err := report.limit(n.Name); err != nil {
+	if err := limitReport(&report, n.Name); err != nil {
 		refuse(w, http.StatusBadRequest, "%v", err)
 		return
 	}
@@ -283,8 +278,8 @@ func (h *Handler) status(w http.ResponseWriter, r *http.Request) {
 }
 
 // withIgnored adds a problem to the report of a success, if root=compressed or fips=1 had no effect.
-func (s Site) withIgnored(n *inventory.Node, r Report) Report {
-	if r.Stage != StageSuccess {
+func (s Site) withIgnored(n *inventory.Node, r plan.Report) plan.Report {
+	if r.Stage != plan.StageSuccess {
 		return r
 	}
 	in, err := s.installation(n, r.Version)
@@ -303,8 +298,8 @@ func (s Site) withIgnored(n *inventory.Node, r Report) Report {
 	return r
 }
 
-// limit checks a report and truncates long texts, because every head stores the reports of all nodes.
-func (r *Report) limit(node string) error {
+// limitReport checks a report and truncates long texts, because every head stores the reports of all nodes.
+func limitReport(r *plan.Report, node string) error {
 	if !stageRE.MatchString(r.Stage) {
 		return fmt.Errorf("'%s' cannot name a stage: use up to 64 letters, digits, blanks, '.', '_' and '-'", first(r.Stage, 64))
 	}
@@ -312,7 +307,7 @@ func (r *Report) limit(node string) error {
 		return fmt.Errorf("the version or the run of the report is longer than %d bytes", maxReportWord)
 	}
 	if r.BMC != nil {
-		if err := r.BMC.Validate(node); err != nil {
+		if err := inventory.BMCLogin(*r.BMC).Validate(node); err != nil {
 			return err
 		}
 	}

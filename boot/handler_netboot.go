@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/text/kernopts"
@@ -80,7 +81,7 @@ func (h netbootFiles) start(w http.ResponseWriter, r *http.Request, s Site, n *i
 	}
 	ticket := r.URL.Query().Get("ticket")
 	if err := checkNetboot(s.Inventory, n, entry, r.URL.Query().Get("arch")); err != nil {
-		h.Report(n, Report{Stage: StageBootRequest, Failed: true, Message: err.Error()})
+		h.Report(n, plan.Report{Stage: inventory.StageRequest, Failed: true, Message: err.Error()})
 		wait := s.script(n.MAC, ticket, s.networkOf(n))
 		wait.Node, wait.Reason = n.Name, err.Error()
 		send(w, plain, []byte(render("wait.ipxe", wait)))
@@ -102,7 +103,7 @@ func (h netbootFiles) start(w http.ResponseWriter, r *http.Request, s Site, n *i
 		nextSecond := time.Unix(int64(start.Ticket)+1, 0)
 		time.Sleep(min(nextSecond.Sub(h.Now()), time.Second))
 	}
-	h.Report(n, Report{Stage: StageBootRequest, Message: boothistory.NetbootMessage(entry)})
+	h.Report(n, plan.Report{Stage: inventory.StageRequest, Message: boothistory.NetbootMessage(entry)})
 	send(w, plain, []byte(s.netbootScript(n, entry, ticket)))
 }
 
@@ -170,7 +171,7 @@ func (h netbootFiles) failed(w http.ResponseWriter, r *http.Request) {
 	}
 	if n, ok := h.View().NodeByMAC(mac); ok && r.Method != http.MethodHead {
 		text := fmt.Sprintf(released.OfEntry+"%s' has failed: it does not start with %s, or it has ended with an error. The console has the details", entry.Name, firmware)
-		h.Report(n, Report{Stage: StageBootRequest, Failed: true, Message: text})
+		h.Report(n, plan.Report{Stage: inventory.StageRequest, Failed: true, Message: text})
 	}
 	send(w, plain, []byte("recorded\n"))
 }

@@ -36,7 +36,7 @@ func (h *Handler) plan(w http.ResponseWriter, r *http.Request) {
 	}
 	format := cmp.Or(plan.InstallerFormat([]byte(r.UserAgent())), unmarkedFormat)
 	if format < s.Inventory.Format() {
-		h.Report(n, Report{Stage: StageRequest, Failed: true, Message: errOldInstaller.Error()}) // the installer would tell only after ten minutes
+		h.Report(n, plan.Report{Stage: plan.StageRequest, Failed: true, Message: errOldInstaller.Error()}) // the installer would tell only after ten minutes
 		unauthorized(w, errOldInstaller)
 		return
 	}

@@ -108,11 +108,11 @@ var errNoChain = fmt.Errorf("this head has no such signed boot loader for the ma
 func (h signedFiles) program(q signedRequest, r role) (io.ReadSeekCloser, error) {
 	s := h.site(remote(q.Request))
 	if n, ok := s.Inventory.NodeByMAC(q.mac); ok && r == roleShim {
-		if report := s.bootRequest(n); report.isLocal() {
+		if report := s.bootRequest(n); isLocal(report) {
 			if q.Method != http.MethodHead {
 				h.Report(n, report)
 			}
-			return nil, fmt.Errorf("the node %s: %w", MessageLocalBoot, fs.ErrNotExist)
+			return nil, fmt.Errorf("the node %s: %w", inventory.MessageLocalBoot, fs.ErrNotExist)
 		}
 	}
 	ipxe, v := h.chain(q)

@@ -73,7 +73,7 @@ func newServer(t *testing.T) *server {
 			return nil
 		},
 		AssignByPort: func(context.Context, inventory.MAC) bool { return false },
-		Report: func(n *inventory.Node, r Report) {
+		Report: func(n *inventory.Node, r plan.Report) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			report := fmt.Sprintf("%s %s %g", n.Name, r.Stage, r.Percent)
@@ -337,8 +337,8 @@ func TestStatus(t *testing.T) {
 func TestProblemsAreBounded(t *testing.T) {
 	all := make([]string, 60)
 	all[0] = strings.Repeat("ü", 10_000)
-	r := Report{Stage: StageSuccess, Problems: all}
-	if err := r.limit("node001"); err != nil {
+	r := plan.Report{Stage: plan.StageSuccess, Problems: all}
+	if err := limitReport(&r, "node001"); err != nil {
 		t.Fatal(err)
 	}
 	got := r.Problems
@@ -417,11 +417,11 @@ func TestOverTheWire(t *testing.T) {
 	if resp.StatusCode != 304 {
 		t.Errorf("the hash is not the ETag: got %d", resp.StatusCode)
 	}
-	var p Plan
+	var p plan.Plan
 	if err := json.NewDecoder(get("/plan?node=node001").Body).Decode(&p); err != nil {
 		t.Fatal(err)
 	}
-	if p.Root.SHA256 != hash("a") || p.Version != PlanVersion || len(p.Heads) != 3 {
+	if p.Root.SHA256 != hash("a") || p.Version != plan.Version || len(p.Heads) != 3 {
 		t.Errorf("got plan %+v", p)
 	}
 }

@@ -5,13 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
-
-// MessageKexec is the message of StageBootRequest for a node whose running system starts the next kernel.
-const MessageKexec = nodestate.MessageKexec
 
 // Kexec has the values of the boot script for a node that starts its kernel without firmware.
 type Kexec struct {
@@ -38,14 +35,16 @@ func runsOwnMachine(inv *inventory.Inventory, n *inventory.Node) bool {
 	if n.MAC == "" && hadMachine { // neither the token nor the plan could name a card
 		return false
 	}
-	hasStarted := func(b inventory.Boot) bool { return boothistory.Reached(b, StageSuccess) || boothistory.IsLocal(b) }
+	hasStarted := func(b inventory.Boot) bool {
+		return boothistory.Reached(b, plan.StageSuccess) || boothistory.IsLocal(b)
+	}
 	return s.Machine == 0 || slices.ContainsFunc(s.Boots, hasStarted)
 }
 
 // KexecOf returns what the boot script would give to the node. The error says why the node must use its firmware.
 func KexecOf(s Site, n *inventory.Node) (Kexec, error) {
 	if s.Inventory.BootsLocally(n) {
-		return Kexec{}, fmt.Errorf("the node %s", MessageLocalBoot)
+		return Kexec{}, fmt.Errorf("the node %s", inventory.MessageLocalBoot)
 	}
 	if !runsOwnMachine(s.Inventory, n) {
 		return Kexec{}, errors.New("the node has not booted with its present MAC address, so another machine may run at its address")

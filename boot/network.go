@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/netconf"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -68,8 +69,8 @@ func (s Site) nameServers(n *inventory.Network, mac inventory.MAC) (servers []ne
 }
 
 // planInterfaces returns the network interfaces of the installed system.
-func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []PlanInterface {
-	interfaces := []PlanInterface{}
+func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []plan.Interface {
+	interfaces := []plan.Interface{}
 	boot, _ := g.Interface(inventory.BootIF)
 	bonded := boot.Network4+boot.Network6 == 0 // the bond of the boot interface has the network
 	for _, i := range g.Interfaces {
@@ -81,7 +82,7 @@ func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []PlanInterf
 		if usable, faults := netconf.ParseOptions(i.Options); faults != nil {
 			i.Options = usable.String()
 		}
-		p := PlanInterface{
+		p := plan.Interface{
 			Name: i.Name, Addresses: s.addresses(n, i), Params: textfile.Plain(i.Params), Members: i.Members, Options: i.Options, Routes: i.Routes,
 			Type: link.Type, Parent: link.Parent, VLAN: link.VLAN,
 		}
@@ -90,7 +91,7 @@ func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []PlanInterf
 		}
 		for _, id := range []inventory.ID{i.Network4, i.Network6} {
 			if network, ok := s.Inventory.NetworkByID(id); ok {
-				p.add(s.NetworkConfig(network, n.MAC), i.Name == inventory.BootIF || bonded || len(network.DNS) > 0)
+				addNetwork(&p, s.NetworkConfig(network, n.MAC), i.Name == inventory.BootIF || bonded || len(network.DNS) > 0)
 			}
 		}
 		if i.MTU > 0 {
@@ -142,8 +143,8 @@ func appendNew[T comparable](list, more []T) []T {
 	return list
 }
 
-// add adds the settings of a network. An interface can have an IPv4 and an IPv6 network.
-func (p *PlanInterface) add(c NetworkConfig, withDNS bool) {
+// addNetwork adds the settings of a network. An interface can have an IPv4 and an IPv6 network.
+func addNetwork(p *plan.Interface, c NetworkConfig, withDNS bool) {
 	switch {
 	case !canUse(p.Addresses, c.Gateway):
 	case c.Gateway.Is4():

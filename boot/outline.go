@@ -13,7 +13,7 @@ import (
 // nothing from the earlier boots of the node.
 type Outline struct {
 	// Plan lacks the files and the accounts.
-	Plan Plan
+	Plan plan.Plan
 	// Args is the kernel command line for an installation.
 	Args string
 

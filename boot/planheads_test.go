@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"slices"
 	"testing"
+
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // The heads in a plan follow the racks at once, and a dead head comes last.
@@ -25,7 +27,7 @@ func TestPlanHeadsFollowRacks(t *testing.T) {
 	headsOf := func(name string) []string {
 		n, _ := s.inv.Node(name)
 		text := read(t, s.ask("GET", "/plan?node="+name, fromNode1, Token{NodeToken, n.ID, 0, 0, ""}.String(secrets), ""))
-		var p Plan
+		var p plan.Plan
 		if err := json.Unmarshal([]byte(text), &p); err != nil {
 			t.Fatal(text)
 		}

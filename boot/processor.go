@@ -11,9 +11,6 @@ var processors = map[string]string{
 	"i386": "amd64", "x86_64": "amd64", "arm32": "arm64", "arm64": "arm64", "riscv64": "riscv64", "loong64": "loong64", "loongarch64": "loong64",
 }
 
-// MessageOtherProcessor is a part of the reason why a machine cannot boot a version for another architecture.
-const MessageOtherProcessor = released.Architecture
-
 // checkProcessor returns an error if a machine cannot run an image version. An unknown architecture passes.
 func checkProcessor(machine string, n *inventory.Node, image *inventory.OSImage, v *inventory.ImageVersion) error {
 	if machine == "" || v.Arch == "" || machine == v.Arch {

@@ -3,6 +3,8 @@ package boot
 import (
 	"strings"
 	"testing"
+
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 func TestOtherProcessor(t *testing.T) {
@@ -29,7 +31,7 @@ func TestOtherProcessor(t *testing.T) {
 		n, _ := s.inv.Node("node001")
 		script := read(t, s.ask("GET", "/luna?step=discovery&hwdata=x&arch="+test.machine+"&ticket="+ticketOf(n.MAC), fromNode1, "", ""))
 		for _, text := range []string{script, strings.Join(s.reports, "")} {
-			if strings.Contains(text, MessageOtherProcessor) != test.refused || strings.Contains(script, "vmlinuz") == test.refused {
+			if strings.Contains(text, released.Architecture) != test.refused || strings.Contains(script, "vmlinuz") == test.refused {
 				t.Errorf("%+v: got\n%s", test, text)
 			}
 		}

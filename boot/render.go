@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
@@ -14,17 +15,17 @@ import (
 //
 // running is the image version whose kernel the node runs. Kernel and image must match, so the node gets the same
 // version even if the wanted version has changed, unless only the wanted version can install the node. "" selects the wanted version.
-func (s Site) Plan(n *inventory.Node, running string) (Plan, error) {
+func (s Site) Plan(n *inventory.Node, running string) (plan.Plan, error) {
 	in, err := s.installation(n, running)
 	if err == nil {
 		err = in.path().Refusal
 	}
 	if err != nil {
-		return Plan{}, err
+		return plan.Plan{}, err
 	}
-	plan := in.plan()
-	plan.MAC = string(n.MAC) // not in an outline, whose digests are stored
-	return plan, nil
+	p := in.plan()
+	p.MAC = string(n.MAC) // not in an outline, whose digests are stored
+	return p, nil
 }
 
 // installation is a node with the image version that the node installs.
@@ -50,19 +51,19 @@ func (in installation) path() bootpath.Path {
 }
 
 // plan returns the plan without the files and the accounts.
-func (in installation) plan() Plan {
+func (in installation) plan() plan.Plan {
 	s, n, image, version := in.site, in.node, in.image, in.version
 	g, _ := s.Inventory.GroupByID(n.Group) // exists, because version returned no error
 	c, _ := s.Inventory.Cluster()          // exists, because the node does
-	plan := Plan{
-		Version:      PlanVersion,
+	p := plan.Plan{
+		Version:      plan.Version,
 		Node:         n.Name,
 		Hostname:     s.Inventory.Hostname(n),
 		Group:        g.Name,
 		OSImage:      image.Name,
 		ImageVersion: version.ID,
 		KernVer:      version.KernVer,
-		Root: PlanArtifact{
+		Root: plan.Artifact{
 			SHA256:       version.Root.SHA256,
 			Size:         version.Root.Size,
 			UnpackedSize: version.UnpackedSize,
@@ -73,43 +74,47 @@ func (in installation) plan() Plan {
 		Interfaces: s.planInterfaces(n, g),
 		BMC:        s.planBMC(n, g),
 	}
-	plan.TimeServers = s.timeServers(g)
-	plan.TorrentIF, plan.TorrentHeads = in.torrent(g)
+	p.TimeServers = s.timeServers(g)
+	p.TorrentIF, p.TorrentHeads = in.torrent(g)
 	work := bootpath.Work(g)
-	plan.RootType, plan.DefaultPostScript = work.RootType, work.DefaultPostScript
-	plan.PreScript, plan.PartScript, plan.PostScript = work.PreScript, work.PartScript, work.PostScript
-	plan.Disks = bootpath.Disks(s.Inventory, n, version)
+	p.RootType, p.DefaultPostScript = work.RootType, work.DefaultPostScript
+	p.PreScript, p.PartScript, p.PostScript = work.PreScript, work.PartScript, work.PostScript
+	p.Disks = bootpath.Disks(s.Inventory, n, version)
 	if a := version.CompressedRoot; bootpath.IsCompressed(g, version) {
-		plan.CompressedRoot = &PlanArtifact{SHA256: a.SHA256, Size: a.Size, UnpackedSize: version.UnpackedSize, Descriptor: a.Descriptor}
+		p.CompressedRoot = &plan.Artifact{SHA256: a.SHA256, Size: a.Size, UnpackedSize: version.UnpackedSize, Descriptor: a.Descriptor}
 	}
 	if bootpath.HasSmallInitrd(version) && !version.NoShell {
-		plan.Initrd = &PlanArtifact{SHA256: version.Initrd.SHA256, Size: version.Initrd.Size, Descriptor: version.Initrd.Descriptor}
+		p.Initrd = &plan.Artifact{SHA256: version.Initrd.SHA256, Size: version.Initrd.Size, Descriptor: version.Initrd.Descriptor}
 	}
-	plan.Identity = s.identity(n)
-	return plan
+	p.Identity = s.identity(n)
+	return p
 }
 
 // identity returns the identity of a node, or nil. An outline lacks the keys, which never change and take long to derive.
-func (s Site) identity(n *inventory.Node) *inventory.Identity {
-	var identity inventory.Identity
+func (s Site) identity(n *inventory.Node) *plan.Identity {
 	if !s.Inventory.HasIdentity(n) {
 		return nil
 	}
-	if !s.isOutline {
-		identity, _ = s.Inventory.Identity(n)
+	if s.isOutline {
+		return &plan.Identity{}
 	}
-	return &identity
+	derived, _ := s.Inventory.Identity(n)
+	identity := &plan.Identity{MachineID: derived.MachineID}
+	for _, key := range derived.HostKeys {
+		identity.HostKeys = append(identity.HostKeys, plan.HostKey(key))
+	}
+	return identity
 }
 
 // planBMC returns the configuration of the node's BMC, or nil if the group or the node does not want one.
 // No node configures a shared BMC, because the other nodes depend on the address and the login.
-func (s Site) planBMC(n *inventory.Node, g *inventory.Group) *PlanBMC {
+func (s Site) planBMC(n *inventory.Node, g *inventory.Group) *plan.BMC {
 	if !setsUpBMC(s.Inventory, n, g) {
 		return nil
 	}
 	b, _ := s.Inventory.BMCSetupByID(g.BMCSetup)
 	login, _ := s.Inventory.SetupLogin(n) // exists, because the group has a bmcsetup
-	p := &PlanBMC{NetChannel: b.NetChannel, MgmtChannel: b.MgmtChannel, UserID: b.UserID, User: login.User, Password: login.Password, KeepIPMI: b.KeepIPMI}
+	p := &plan.BMC{NetChannel: b.NetChannel, MgmtChannel: b.MgmtChannel, UserID: b.UserID, User: login.User, Password: login.Password, KeepIPMI: b.KeepIPMI}
 	address := BMCAddress(s.Inventory, n)
 	if network, ok := s.Inventory.NetworkOf(address); ok {
 		p.Address = netip.PrefixFrom(address, network.Prefix.Bits())
@@ -167,35 +172,35 @@ const masked = "masked"
 
 // InstallScript returns the plan as a bash script like the install script of Luna 1.2. The script is for people
 // to read. luna-install works from the plan.
-func InstallScript(plan Plan, detail Detail) string {
-	plan.Identity = nil // private keys are never shown
+func InstallScript(p plan.Plan, detail Detail) string {
+	p.Identity = nil // private keys are never shown
 	if detail < Full {
-		plan.Root.SHA256, plan.Root.Descriptor = masked, json.RawMessage(`null`)
-		if a := plan.CompressedRoot; a != nil {
-			plan.CompressedRoot = &PlanArtifact{SHA256: masked, Size: a.Size}
+		p.Root.SHA256, p.Root.Descriptor = masked, json.RawMessage(`null`)
+		if a := p.CompressedRoot; a != nil {
+			p.CompressedRoot = &plan.Artifact{SHA256: masked, Size: a.Size}
 		}
-		if plan.BMC != nil {
-			bmc := *plan.BMC
+		if p.BMC != nil {
+			bmc := *p.BMC
 			bmc.Password = masked
-			plan.BMC = &bmc
+			p.BMC = &bmc
 		}
 	}
 	if detail < Scripts {
-		for _, script := range []*string{&plan.PreScript, &plan.PartScript, &plan.PostScript} {
+		for _, script := range []*string{&p.PreScript, &p.PartScript, &p.PostScript} {
 			if *script != "" {
 				*script = "# " + masked
 			}
 		}
-		plan.Interfaces = slices.Clone(plan.Interfaces)
-		for i := range plan.Interfaces {
-			if plan.Interfaces[i].Params != "" {
-				plan.Interfaces[i].Params = masked
+		p.Interfaces = slices.Clone(p.Interfaces)
+		for i := range p.Interfaces {
+			if p.Interfaces[i].Params != "" {
+				p.Interfaces[i].Params = masked
 			}
 		}
 	}
 	return render("install.sh", struct {
-		Plan
+		plan.Plan
 		Masked bool
 		Mask   string
-	}{plan, detail < Full, masked})
+	}{p, detail < Full, masked})
 }

@@ -6,19 +6,20 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/internal/install/netconf"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
 // gatewayField returns the gateway of an interface for one address family.
-type gatewayField func(*PlanInterface) *netip.Addr
+type gatewayField func(*plan.Interface) *netip.Addr
 
 // settleRoutes leaves the interfaces with one route to each destination, because a network manager would choose between equal
 // routes by the order in which the links come up. A stated default route replaces the gateways of the networks.
-func (s Site) settleRoutes(interfaces []PlanInterface) {
+func (s Site) settleRoutes(interfaces []plan.Interface) {
 	stated := keepFirstRoutes(interfaces)
 	families := []gatewayField{
-		func(p *PlanInterface) *netip.Addr { return &p.Gateway },
-		func(p *PlanInterface) *netip.Addr { return &p.Gateway6 },
+		func(p *plan.Interface) *netip.Addr { return &p.Gateway },
+		func(p *plan.Interface) *netip.Addr { return &p.Gateway6 },
 	}
 	for _, field := range families {
 		p := keepOneGateway(interfaces, field)
@@ -44,7 +45,7 @@ func (s Site) settleRoutes(interfaces []PlanInterface) {
 }
 
 // keepFirstRoutes keeps the first usable route to each destination, and returns the routers of the destinations.
-func keepFirstRoutes(interfaces []PlanInterface) map[netip.Prefix]netip.Addr {
+func keepFirstRoutes(interfaces []plan.Interface) map[netip.Prefix]netip.Addr {
 	routers := map[netip.Prefix]netip.Addr{}
 	own := addressesOf(interfaces)
 	for i := range interfaces {
@@ -67,7 +68,7 @@ func keepFirstRoutes(interfaces []PlanInterface) map[netip.Prefix]netip.Addr {
 
 // keepOneGateway keeps the gateway of the boot interface, or else the first gateway, and deletes the others. It returns the
 // interface with the gateway, or nil.
-func keepOneGateway(interfaces []PlanInterface, field gatewayField) (kept *PlanInterface) {
+func keepOneGateway(interfaces []plan.Interface, field gatewayField) (kept *plan.Interface) {
 	for i := range interfaces {
 		p := &interfaces[i]
 		if field(p).IsValid() && (kept == nil || p.Name == inventory.BootIF) {
@@ -105,14 +106,14 @@ func (s Site) clusterBehind(gateway netip.Addr) (all []netip.Prefix) {
 }
 
 // hasWay reports whether a node reaches a destination without its default route.
-func hasWay(interfaces []PlanInterface, stated map[netip.Prefix]netip.Addr, to netip.Prefix) bool {
+func hasWay(interfaces []plan.Interface, stated map[netip.Prefix]netip.Addr, to netip.Prefix) bool {
 	ways := slices.AppendSeq(addressesOf(interfaces), maps.Keys(stated))
 	return slices.ContainsFunc(ways, func(way netip.Prefix) bool {
 		return way.Bits() > 0 && way.Bits() <= to.Bits() && way.Contains(to.Addr())
 	})
 }
 
-func addressesOf(interfaces []PlanInterface) (all []netip.Prefix) {
+func addressesOf(interfaces []plan.Interface) (all []netip.Prefix) {
 	for _, p := range interfaces {
 		all = append(all, p.Addresses...)
 	}

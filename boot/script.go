@@ -12,6 +12,7 @@ import (
 	"text/template"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/kernopts"
 	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
@@ -118,7 +119,7 @@ func (s Site) Menu(mac inventory.MAC, ticket string, list bool) string {
 		data.Node = n.Name
 		if status, ok := s.Inventory.Status(n.ID); ok {
 			last := status.Reported()
-			data.Failed = last.Stage != "" && (last.Failed || last.Stage != StageSuccess && last.Message == "") // a local boot has a message
+			data.Failed = last.Stage != "" && (last.Failed || last.Stage != plan.StageSuccess && last.Message == "") // a local boot has a message
 		}
 	}
 	if data.HasList {

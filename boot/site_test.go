@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clustervision/luna/internal/golden"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -166,8 +167,8 @@ func TestScripts(t *testing.T) {
 // TestPromptAfterFailure verifies that a user has time to open the menu only after an unfinished boot.
 func TestPromptAfterFailure(t *testing.T) {
 	for timeout, statuses := range map[string][]inventory.Status{
-		"200":  {{Stage: StageSuccess}, {Stage: StageBootRequest, Message: MessageLocalBoot}},
-		"1500": {{Stage: StageBootRequest}, {Stage: StageDownload}, {Stage: StagePostScript, Failed: true, Message: "exit status 1"}},
+		"200":  {{Stage: plan.StageSuccess}, {Stage: inventory.StageRequest, Message: inventory.MessageLocalBoot}},
+		"1500": {{Stage: inventory.StageRequest}, {Stage: plan.StageDownload}, {Stage: plan.StagePostScript, Failed: true, Message: "exit status 1"}},
 	} {
 		for _, status := range statuses {
 			tx := fixture().Begin()
@@ -197,14 +198,11 @@ func TestWithheldAddress(t *testing.T) {
 	if script := site.BootScript(n, testTicket); strings.Contains(script, "luna.ip=") || !strings.Contains(script, "10.30.0.1 was the address of 52:54:00:00:00:01 until lately") {
 		t.Errorf("its script:\n%s", script)
 	}
-	if why := Withheld(inv, n, netip.MustParseAddr("10.30.0.1")); !strings.Contains(why, "start or remove that head") || strings.Contains(why, "--unplugged") {
-		t.Errorf("in a format without the confirmation: %s", why)
-	}
 	if config, err := site.Syslinux(n, testTicket); err == nil {
 		t.Errorf("its pxelinux configuration:\n%s", config)
 	}
-	if plan, err := site.Plan(n, ""); err == nil {
-		t.Errorf("its plan: %+v", plan)
+	if p, err := site.Plan(n, ""); err == nil {
+		t.Errorf("its plan: %+v", p)
 	}
 	tx = inv.Begin()
 	tx.Release(2)
@@ -227,9 +225,9 @@ func TestPlanOfRunningKernel(t *testing.T) {
 	tx.Put(&newer)
 	inv := tx.Commit(2)
 	for asked, want := range map[string]string{"": newer.ID, versionA: versionA, newer.ID: newer.ID, versionB: newer.ID, "0000000000000000": newer.ID} {
-		plan, err := Site{Inventory: inv}.Plan(mustNode(t, inv, "node001"), asked)
-		if err != nil || plan.ImageVersion != want || plan.KernVer == "" {
-			t.Errorf("asked for %q: got version %s (%v), want %s", asked, plan.ImageVersion, err, want)
+		p, err := Site{Inventory: inv}.Plan(mustNode(t, inv, "node001"), asked)
+		if err != nil || p.ImageVersion != want || p.KernVer == "" {
+			t.Errorf("asked for %q: got version %s (%v), want %s", asked, p.ImageVersion, err, want)
 		}
 	}
 }
@@ -252,21 +250,21 @@ func TestPlan(t *testing.T) {
 	inv := fixture()
 	site := Site{Inventory: inv}
 	for _, name := range []string{"node001", "node003", "node006"} {
-		plan, err := site.Plan(mustNode(t, inv, name), "")
+		p, err := site.Plan(mustNode(t, inv, name), "")
 		if err != nil {
 			t.Fatal(err)
 		}
-		for i := range plan.Identity.HostKeys { // golden files hold no private keys
-			plan.Identity.HostKeys[i].Private = "private"
+		for i := range p.Identity.HostKeys { // golden files hold no private keys
+			p.Identity.HostKeys[i].Private = "private"
 		}
-		b, err := json.MarshalIndent(plan, "", "  ")
+		b, err := json.MarshalIndent(p, "", "  ")
 		if err != nil {
 			t.Fatal(err)
 		}
 		golden.Check(t, "testdata/"+name+".plan.json", append(b, '\n'))
 		if name == "node001" {
 			for _, d := range []Detail{Masked, Scripts, Full} {
-				golden.Check(t, "testdata/"+fmt.Sprintf("%s.install%d.sh", name, d), []byte(InstallScript(plan, d)))
+				golden.Check(t, "testdata/"+fmt.Sprintf("%s.install%d.sh", name, d), []byte(InstallScript(p, d)))
 			}
 		}
 	}
@@ -291,18 +289,18 @@ func TestPlanOfABond(t *testing.T) {
 		inventory.Interface{ID: 5, Name: "bond0.100", InterfaceSettings: inventory.InterfaceSettings{Routes: []string{"10.50.0.0/16=10.31.0.9"}}})
 	tx.Put(&g)
 	inv := tx.Commit(2)
-	plan, err := Site{Inventory: inv}.Plan(mustNode(t, inv, "node001"), "")
+	p, err := Site{Inventory: inv}.Plan(mustNode(t, inv, "node001"), "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if boot := plan.Interfaces[0]; boot.Name != inventory.BootIF || len(boot.Addresses) != 1 || !boot.Gateway.IsValid() {
+	if boot := p.Interfaces[0]; boot.Name != inventory.BootIF || len(boot.Addresses) != 1 || !boot.Gateway.IsValid() {
 		t.Errorf("the boot interface is %+v", boot)
 	}
-	want := []PlanInterface{
+	want := []plan.Interface{
 		{Name: "bond0", Addresses: []netip.Prefix{}, Type: "bond", Members: []string{"BOOTIF"}, Options: "mode=1", MTU: 9000},
 		{Name: "bond0.100", Addresses: []netip.Prefix{}, Type: "vlan", Parent: "bond0", VLAN: 100, Routes: []string{"10.50.0.0/16=10.31.0.9"}},
 	}
-	if diff := cmp.Diff(want, plan.Interfaces[2:], cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); diff != "" {
+	if diff := cmp.Diff(want, p.Interfaces[2:], cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); diff != "" {
 		t.Errorf("the plan has other interfaces (-want +got):\n%s", diff)
 	}
 }
@@ -377,12 +375,12 @@ func TestDefaultRoute(t *testing.T) {
 			tx.Put(&n)
 		}
 		inv := tx.Commit(2)
-		plan, err := Site{Inventory: inv}.Plan(mustNode(t, inv, "node001"), "")
+		p, err := Site{Inventory: inv}.Plan(mustNode(t, inv, "node001"), "")
 		if err != nil {
 			t.Fatal(err)
 		}
 		var routed []string
-		for _, i := range plan.Interfaces {
+		for _, i := range p.Interfaces {
 			for _, gateway := range []netip.Addr{i.Gateway, i.Gateway6} {
 				if gateway.IsValid() {
 					routed = append(routed, i.Name+" "+gateway.String())
@@ -474,11 +472,11 @@ func TestPlanOfTheBMC(t *testing.T) {
 		}
 		inv = tx.Commit(2)
 		for _, name := range []string{"node001", "node003"} {
-			plan, err := Site{Inventory: inv}.Plan(mustNode(t, inv, name), "")
+			p, err := Site{Inventory: inv}.Plan(mustNode(t, inv, name), "")
 			if err != nil {
 				t.Fatal(err)
 			}
-			list = append(list, plan.BMC.Password)
+			list = append(list, p.BMC.Password)
 		}
 		return list
 	}

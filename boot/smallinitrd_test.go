@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -66,9 +67,9 @@ func TestSmallInitrd(t *testing.T) {
 	}
 
 	node := mustNode(t, s.inv, "node001")
-	plan, err := Site{Inventory: s.inv}.Plan(node, "")
-	if err != nil || plan.Initrd == nil || plan.Initrd.SHA256 != hash("c") {
-		t.Errorf("the plan has the initrd %+v (%v), want the complete initrd", plan.Initrd, err)
+	p, err := Site{Inventory: s.inv}.Plan(node, "")
+	if err != nil || p.Initrd == nil || p.Initrd.SHA256 != hash("c") {
+		t.Errorf("the plan has the initrd %+v (%v), want the complete initrd", p.Initrd, err)
 	}
 	image, _ := s.inv.OSImage("compute")
 	service := *node
@@ -81,12 +82,12 @@ func TestSmallInitrd(t *testing.T) {
 		small bool
 	}{
 		{"first boot", "quiet", node, inventory.Status{}, true},
-		{"installed", "", node, inventory.Status{Stage: StageSuccess}, true},
-		{"the installer did not start", "", node, inventory.Status{Stage: StageBootRequest}, false},
-		{"only the complete initrd works", "", node, inventory.Status{Stage: StageSuccess, CompleteInitrd: versionA}, false},
-		{"a new version", "", node, inventory.Status{Stage: StageSuccess, CompleteInitrd: versionB}, true},
-		{"booted from its disk", "", node, inventory.Status{Stage: StageBootRequest, Message: MessageLocalBoot}, true},
-		{"could not boot", "", node, inventory.Status{Stage: StageBootRequest, Failed: true}, true},
+		{"installed", "", node, inventory.Status{Stage: plan.StageSuccess}, true},
+		{"the installer did not start", "", node, inventory.Status{Stage: inventory.StageRequest}, false},
+		{"only the complete initrd works", "", node, inventory.Status{Stage: plan.StageSuccess, CompleteInitrd: versionA}, false},
+		{"a new version", "", node, inventory.Status{Stage: plan.StageSuccess, CompleteInitrd: versionB}, true},
+		{"booted from its disk", "", node, inventory.Status{Stage: inventory.StageRequest, Message: inventory.MessageLocalBoot}, true},
+		{"could not boot", "", node, inventory.Status{Stage: inventory.StageRequest, Failed: true}, true},
 		{"service", "", &service, inventory.Status{}, false},
 		{"option of dracut", "quiet rd.break", node, inventory.Status{}, false},
 		{"names of the kernel", "net.ifnames=0", node, inventory.Status{}, false},

@@ -97,8 +97,8 @@ func ParseToken(s inventory.Secrets, token string) (Token, error) {
 
 // finish sets FinishedBoots in the last report of a successful installation. The number comes from the token, so a
 // repeated report does not count the installation twice.
-func (t Token) finish(r Report) Report {
-	if r.Stage == StageSuccess && !r.Failed {
+func (t Token) finish(r plan.Report) plan.Report {
+	if r.Stage == plan.StageSuccess && !r.Failed {
 		r.FinishedBoots = t.Boots + 1
 	}
 	return r

@@ -94,7 +94,7 @@ func TestTokenOfABoot(t *testing.T) {
 	s := newServer(t)
 	finished := func(boots uint64, run string) {
 		tx := s.inv.Begin()
-		tx.Put(&inventory.Status{Node: 51, Stage: StageSuccess, Run: run, FinishedBoots: boots})
+		tx.Put(&inventory.Status{Node: 51, Stage: plan.StageSuccess, Run: run, FinishedBoots: boots})
 		s.inv = tx.Commit(s.inv.Index + 1)
 	}
 	expect := func(when, token string, plan, report int) {

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/internal/text/finding"
@@ -131,7 +131,7 @@ func TestSinceOfSelectedNodes(t *testing.T) {
 	c := newCluster(t)
 	early, late := now.Add(-20*time.Minute), now.Add(-11*time.Minute)
 	f := Facts{Now: now, Inventory: c.View(), Selected: []string{"node002"}, States: []nodestate.NodeState{
-		{Name: "node001", State: nodestate.Down, Since: early}, {Name: "node002", State: nodestate.Down, Since: late}, {Name: "node003", State: nodestate.Up, Stage: boot.StageSuccess},
+		{Name: "node001", State: nodestate.Down, Since: early}, {Name: "node002", State: nodestate.Down, Since: late}, {Name: "node003", State: nodestate.Up, Stage: plan.StageSuccess},
 	}}
 	if found := Explain(f)[0]; !found.Since.Equal(late) || len(found.Others) != 1 {
 		t.Errorf("finding %+v", found)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
@@ -179,7 +179,7 @@ func (n *node) loop() []inventory.Boot {
 // restartsInstalled decides by the previous boot, because the present boot may not be complete.
 func restartsInstalled(n *node) *match {
 	loop := n.loop()
-	if len(loop) < 2 || !boothistory.Reached(loop[len(loop)-2], boot.StageSuccess) {
+	if len(loop) < 2 || !boothistory.Reached(loop[len(loop)-2], plan.StageSuccess) {
 		return nil
 	}
 	return n.withGroup(because(n.recentBoots()...))

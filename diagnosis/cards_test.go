@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -14,7 +13,7 @@ func TestCardOfTheLastBoot(t *testing.T) {
 	const first, second = "52:54:00:00:00:01", "52:54:00:00:01:01"
 	c := newCluster(t)
 	c.change(t, 6*time.Hour, `{"nodes": {"node001": {"other_macs": ["`+second+`"]}}}`)
-	c.report(t, 5*time.Hour, inventory.Status{Stage: boot.StageBootRequest})
+	c.report(t, 5*time.Hour, inventory.Status{Stage: inventory.StageRequest})
 	request := func(mac inventory.MAC, ago time.Duration) api.Event {
 		e := offer
 		e.MAC, e.Time = mac, now.Add(-ago)

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
@@ -64,16 +64,16 @@ func afterChanges(b *testing.B, nodes int, document string) Facts {
 func (c *cluster) install(t testing.TB, ago time.Duration, nodes ...*inventory.Node) {
 	at := now.Add(-ago)
 	for _, s := range []inventory.Status{
-		{Stage: boot.StageBootRequest, Time: at},
-		{Stage: boot.StageSuccess, Time: at.Add(time.Second), Version: firstVersion},
+		{Stage: inventory.StageRequest, Time: at},
+		{Stage: plan.StageSuccess, Time: at.Add(time.Second), Version: firstVersion},
 		{Up: true, UpSince: at.Add(2 * time.Second)},
 	} {
 		var r inventory.RecordStatus
 		for _, n := range nodes {
 			switch s.Stage {
-			case boot.StageBootRequest:
+			case inventory.StageRequest:
 				r.Sent = append(r.Sent, nodeconfig.Record(c.View(), n, inventory.SentPlan, at))
-			case boot.StageSuccess:
+			case plan.StageSuccess:
 				s.FinishedBoots = c.View().FinishedBoots(n.ID) + 1
 			}
 			r.Statuses = append(r.Statuses, inventory.NodeStatus{Name: n.Name, Status: s})

@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/seeded"
@@ -140,7 +140,7 @@ func (s *story) step(text string) {
 	deleted, deletes := strings.CutPrefix(text, "delete ")
 	switch {
 	case err == nil:
-		s.boot(inventory.Status{Stage: boot.StageSuccess})
+		s.boot(inventory.Status{Stage: plan.StageSuccess})
 		s.ago -= up
 	case text == "local":
 		s.boot(fromDisk)
@@ -180,10 +180,10 @@ func (s *story) wanted() *inventory.ImageVersion {
 
 // boot plays a boot with its last report.
 func (s *story) boot(last inventory.Status) {
-	if last.Message != boot.MessageLocalBoot {
+	if last.Message != inventory.MessageLocalBoot {
 		s.version = s.wanted().ID
 		last.Version = s.version
-		s.report(s.t, s.ago-time.Second, inventory.Status{Stage: boot.StageBootRequest})
+		s.report(s.t, s.ago-time.Second, inventory.Status{Stage: inventory.StageRequest})
 		n, _ := s.View().Node("node001")
 		sent := nodeconfig.Record(s.View(), n, inventory.SentPlan, now.Add(time.Second-s.ago))
 		s.do(s.t, s.ago, inventory.RecordStatus{Sent: []inventory.SentRecord{sent}})
@@ -291,7 +291,7 @@ func TestChangesBeforeAMissingSSHServer(t *testing.T) {
 
 func TestTooLittleMemoryForACompressedRoot(t *testing.T) {
 	s := newStory(t, "1m", `{"groups": {"compute": {"root": "compressed"}}}`, "1m", "node-opts", "mode")
-	s.boot(inventory.Status{Stage: boot.StagePartScript, Failed: true, Message: "the installation needs 271 MiB of memory, but only 166 of 220 MiB are free"})
+	s.boot(inventory.Status{Stage: plan.StagePartScript, Failed: true, Message: "the installation needs 271 MiB of memory, but only 166 of 220 MiB are free"})
 	f := s.finding("memory", nodestate.Failed)
 	if s.blamed(f) != "node-opts" || strings.Contains(fmt.Sprint(f.Remedies), "compressed") {
 		t.Errorf("%+v", f)
@@ -307,7 +307,7 @@ func TestChangesBeforeAnErrorOfTheInstaller(t *testing.T) {
 		{"cannot configure the BMC: timeout", "failed-command", ""},
 	} {
 		s := newStory(t, "2h", "group-var", "listed-var", "mode", "account", "script")
-		s.boot(inventory.Status{Stage: boot.StageSuccess, Run: "r", Number: 1, Problems: []string{tc.problem}})
+		s.boot(inventory.Status{Stage: plan.StageSuccess, Run: "r", Number: 1, Problems: []string{tc.problem}})
 		f := s.finding(tc.rule, nodestate.Up)
 		if s.blamed(f) != tc.blamed || strings.Contains(fmt.Sprint(f.Remedies), "script") != (tc.blamed == "script") {
 			t.Errorf("%s: changes %q: %v", tc.problem, s.blamed(f), f.Remedies)

@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/golden"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
@@ -120,7 +120,7 @@ type scene struct {
 }
 
 func failed(stage, message string) []inventory.Status {
-	return []inventory.Status{{Stage: boot.StageBootRequest}, {Stage: stage, Failed: true, Message: message}}
+	return []inventory.Status{{Stage: inventory.StageRequest}, {Stage: stage, Failed: true, Message: message}}
 }
 
 const (
@@ -178,7 +178,7 @@ var (
 	loader   = api.Event{Type: api.EventFile, Network: "cluster", Address: address, File: "undionly.kpxe", Sent: 70_000, Size: 70_000}
 	ipxe     = api.Event{Type: api.EventDHCP, Network: "cluster", Address: address, Firmware: "iPXE, BIOS", File: "tftp://10.30.255.255/first/TICKET", Accepted: true}
 	dhcpOnly = stages(inventory.StageAddress)
-	fromDisk = inventory.Status{Stage: boot.StageBootRequest, Message: boot.MessageLocalBoot}
+	fromDisk = inventory.Status{Stage: inventory.StageRequest, Message: inventory.MessageLocalBoot}
 
 	httpOffer = api.Event{Type: api.EventDHCP, Network: "cluster", Address: address, Firmware: "HTTP, UEFI x86-64", File: "http://10.30.255.254:7050/ipxe.efi"}
 )
@@ -196,49 +196,49 @@ var scenes = []scene{
 	{rule: "disks-used-before", state: nodestate.Failed, reports: refusedDisks(otherOwner + ". To permit this: luna node reinstall node001 --wipe --erase-others")},
 	{rule: "disks-installed", state: nodestate.Failed, reports: refusedDisks("sda has a finished installation. To permit this: luna node reinstall node001")},
 	{rule: "disks-unsuitable", state: nodestate.Failed, reports: refusedDisks("2 of 3 disks for / were found")},
-	{rule: "service-mode", document: `{"nodes": {"node001": {"service": true}}}`, reports: []inventory.Status{{Stage: boot.StageBootRequest, Message: boot.MessageService}}, state: nodestate.Service},
+	{rule: "service-mode", document: `{"nodes": {"node001": {"service": true}}}`, reports: []inventory.Status{{Stage: inventory.StageRequest, Message: nodestate.MessageService}}, state: nodestate.Service},
 	{rule: "netboot", reports: startedMemtest, state: nodestate.Netboot, selected: []string{"node001"}},
 	{rule: "netboot-permanent", document: `{"netboots": {"memtest": {}}, "nodes": {"node001": {"netboot": "memtest"}}}`, reports: startedMemtest, state: nodestate.Netboot, selected: []string{"node001"}},
-	{rule: "netboot-failed", reports: failed(boot.StageBootRequest, "netboot entry 'memtest' has failed"), state: nodestate.Failed},
-	{rule: "netboot-data", reports: failed(boot.StageBootRequest, released.ForeignData), state: nodestate.Failed},
+	{rule: "netboot-failed", reports: failed(inventory.StageRequest, "netboot entry 'memtest' has failed"), state: nodestate.Failed},
+	{rule: "netboot-data", reports: failed(inventory.StageRequest, released.ForeignData), state: nodestate.Failed},
 	{rule: "no-mac", document: `{"nodes": {"node001": {"mac": null}}}`, state: nodestate.New, facts: stranger("52:54:00:aa:bb:cc")},
 	{rule: "no-boot-network", document: `{"groups": {"compute": {"interfaces": {"BOOTIF": {"4": ""}}}}}`, state: nodestate.New},
-	{rule: "unreachable-network", document: `{"groups": {"compute": {"interfaces": {"BOOTIF": {"4": "storage"}}}}}`, reports: failed(boot.StageBootRequest, "the nodes of group 'compute' boot from …"), state: nodestate.Failed},
+	{rule: "unreachable-network", document: `{"groups": {"compute": {"interfaces": {"BOOTIF": {"4": "storage"}}}}}`, reports: failed(inventory.StageRequest, "the nodes of group 'compute' boot from …"), state: nodestate.Failed},
 	{rule: "no-dhcp", document: `{"networks": {"cluster": {"dhcp_range": null}}}`, state: nodestate.New},
 	{rule: "no-dhcp-head", reports: dhcpOnly, facts: func(f *Facts) { f.Cluster.Heads = []api.Head{{Name: "h1", State: "failed"}} }},
-	{rule: "wrong-node-pin", document: `{"nodes": {"node001": {"version": "9999999999999999"}}}`, reports: failed(boot.StageBootRequest, "node 'node001' has version=9999999999999999"), state: nodestate.Failed},
-	{rule: "wrong-group-pin", document: `{"groups": {"compute": {"version": "9999999999999999"}}}`, reports: failed(boot.StageBootRequest, "group 'compute' has version=9999999999999999"), state: nodestate.Failed},
-	{rule: "all-withdrawn", document: `{"osimages": {"compute": {"withdrawn": "0123456789abcdef"}}}`, reports: failed(boot.StageBootRequest, "all versions of osimage 'compute' are withdrawn"), state: nodestate.Failed},
-	{rule: "image-not-packed", document: `{"groups": {"compute": {"osimage": "empty"}}}`, reports: failed(boot.StageBootRequest, "osimage 'empty' is not built"), state: nodestate.Failed},
-	{rule: "memory", reports: failed(boot.StagePartScript, "the installation needs 271 MiB of memory, but only 166 of 900 MiB are free"), state: nodestate.Failed},
-	{rule: "disk-missing", document: `{"groups": {"compute": {"partscript": "wipefs -a /dev/nvme0n1"}}}`, reports: failed(boot.StagePartScript, "wipefs: error: /dev/nvme0n1: No such file or directory\nthe partscript failed: exit status 1"), state: nodestate.Failed},
-	{rule: "disk-full", reports: failed(boot.StageUnpack, "write /sysroot/usr/lib/x: No space left on device"), state: nodestate.Failed},
-	{rule: "disk-busy", reports: failed(boot.StagePartScript, "wipefs: error: /dev/sda: probing initialization failed: Device or resource busy"), state: nodestate.Failed},
-	{rule: "disk-has-data", reports: failed(boot.StagePartScript, "mkfs.xfs: /dev/sda1 appears to contain an existing filesystem (ext4)."), state: nodestate.Failed},
-	{rule: "disk-error", reports: failed(boot.StageUnpack, "write /sysroot/etc/x: input/output error"), state: nodestate.Failed},
-	{rule: "nothing-mounted", reports: failed(boot.StagePartScript, "nothing is mounted on /sysroot: the partscript must mount the node's root there"), state: nodestate.Failed},
-	{rule: "command-missing", reports: failed(boot.StagePartScript, "/tmp/luna/partscript: line 2: parted: command not found\nthe partscript failed: exit status 127"), state: nodestate.Failed},
-	{rule: "script-syntax", reports: failed(boot.StagePostScript, "/tmp/luna/postscript: line 7: syntax error: unexpected end of file"), state: nodestate.Failed},
-	{rule: "clock", reports: stages(boot.StageBootRequest), facts: console("no head has a plan: tls: failed to verify certificate: x509: certificate has expired or is not yet valid")},
-	{rule: "clock", reports: failed(boot.StagePostScript, "curl: (60) SSL certificate problem: certificate is not yet valid\nthe postscript failed: exit status 60"), state: nodestate.Failed},
-	{rule: "script-failed", reports: failed(boot.StagePostScript, "curl: (6) Could not resolve host: repo.example.org\n1\n2\n3\n4\nthe postscript failed: exit status 3"), state: nodestate.Failed},
-	{rule: "name-resolution", reports: failed(boot.StagePostScript, "curl: (6) Could not resolve host: repo.example.org\nthe postscript failed: exit status 6"), state: nodestate.Failed},
-	{rule: "server-unreachable", reports: failed(boot.StagePostScript, "curl: (7) Failed to connect to 10.9.9.9 port 80: No route to host\nthe postscript failed: exit status 7"), state: nodestate.Failed},
-	{rule: "download-damaged", reports: failed(boot.StageDownload, "the data does not have the hash in the descriptor"), state: nodestate.Failed},
-	{rule: "download-stalled", reports: failed(boot.StageDownload, "no data received for 1m0s, at 38 % (last error: )"), state: nodestate.Failed},
-	{rule: "kernel-panic", reports: stages(boot.StageBootRequest), facts: console("[ 11.9] nvidia: probe failed", "[ 11.9] Kernel panic - not syncing: Fatal exception", "[ 12.0] ---[ end trace ]---")},
-	{rule: "boot-order", facts: console("Reboot and Select proper Boot device"), state: nodestate.Down, reports: stages(boot.StageSuccess)},
-	{rule: "emergency-mode", facts: console("You are in emergency mode. After logging in, type"), state: nodestate.Down, reports: stages(boot.StageSuccess)},
-	{rule: "fstab", facts: console("[FAILED] Failed to mount data.mount - /data.", "You are in emergency mode."), state: nodestate.Down, reports: stages(boot.StageSuccess)},
-	{rule: "library-missing", reports: stages(boot.StageSuccess), facts: console("/sbin/init: error while loading shared libraries: libmount.so.1: cannot open", "Kernel panic - not syncing: Attempted to kill init!")},
-	{rule: "sshd-configuration", state: nodestate.Up, reports: stages(boot.StageSuccess), facts: refusesPort22("sshd[311]: /etc/ssh/sshd_config: line 9: Bad configuration option: UseDSN")},
-	{rule: "no-link", reports: stages(boot.StageBootRequest), facts: console("network: no network interface has a link after 30s")},
-	{rule: "killed", reports: stages(boot.StageDownload), facts: console("Out of memory: Killed process 812 (luna-install) total-vm:1")},
-	{rule: "hardware", reports: stages(boot.StageDownload), facts: console("mce: [Hardware Error]: CPU 3: Machine Check: 0 Bank 5")},
+	{rule: "wrong-node-pin", document: `{"nodes": {"node001": {"version": "9999999999999999"}}}`, reports: failed(inventory.StageRequest, "node 'node001' has version=9999999999999999"), state: nodestate.Failed},
+	{rule: "wrong-group-pin", document: `{"groups": {"compute": {"version": "9999999999999999"}}}`, reports: failed(inventory.StageRequest, "group 'compute' has version=9999999999999999"), state: nodestate.Failed},
+	{rule: "all-withdrawn", document: `{"osimages": {"compute": {"withdrawn": "0123456789abcdef"}}}`, reports: failed(inventory.StageRequest, "all versions of osimage 'compute' are withdrawn"), state: nodestate.Failed},
+	{rule: "image-not-packed", document: `{"groups": {"compute": {"osimage": "empty"}}}`, reports: failed(inventory.StageRequest, "osimage 'empty' is not built"), state: nodestate.Failed},
+	{rule: "memory", reports: failed(plan.StagePartScript, "the installation needs 271 MiB of memory, but only 166 of 900 MiB are free"), state: nodestate.Failed},
+	{rule: "disk-missing", document: `{"groups": {"compute": {"partscript": "wipefs -a /dev/nvme0n1"}}}`, reports: failed(plan.StagePartScript, "wipefs: error: /dev/nvme0n1: No such file or directory\nthe partscript failed: exit status 1"), state: nodestate.Failed},
+	{rule: "disk-full", reports: failed(plan.StageUnpack, "write /sysroot/usr/lib/x: No space left on device"), state: nodestate.Failed},
+	{rule: "disk-busy", reports: failed(plan.StagePartScript, "wipefs: error: /dev/sda: probing initialization failed: Device or resource busy"), state: nodestate.Failed},
+	{rule: "disk-has-data", reports: failed(plan.StagePartScript, "mkfs.xfs: /dev/sda1 appears to contain an existing filesystem (ext4)."), state: nodestate.Failed},
+	{rule: "disk-error", reports: failed(plan.StageUnpack, "write /sysroot/etc/x: input/output error"), state: nodestate.Failed},
+	{rule: "nothing-mounted", reports: failed(plan.StagePartScript, "nothing is mounted on /sysroot: the partscript must mount the node's root there"), state: nodestate.Failed},
+	{rule: "command-missing", reports: failed(plan.StagePartScript, "/tmp/luna/partscript: line 2: parted: command not found\nthe partscript failed: exit status 127"), state: nodestate.Failed},
+	{rule: "script-syntax", reports: failed(plan.StagePostScript, "/tmp/luna/postscript: line 7: syntax error: unexpected end of file"), state: nodestate.Failed},
+	{rule: "clock", reports: stages(inventory.StageRequest), facts: console("no head has a plan: tls: failed to verify certificate: x509: certificate has expired or is not yet valid")},
+	{rule: "clock", reports: failed(plan.StagePostScript, "curl: (60) SSL certificate problem: certificate is not yet valid\nthe postscript failed: exit status 60"), state: nodestate.Failed},
+	{rule: "script-failed", reports: failed(plan.StagePostScript, "curl: (6) Could not resolve host: repo.example.org\n1\n2\n3\n4\nthe postscript failed: exit status 3"), state: nodestate.Failed},
+	{rule: "name-resolution", reports: failed(plan.StagePostScript, "curl: (6) Could not resolve host: repo.example.org\nthe postscript failed: exit status 6"), state: nodestate.Failed},
+	{rule: "server-unreachable", reports: failed(plan.StagePostScript, "curl: (7) Failed to connect to 10.9.9.9 port 80: No route to host\nthe postscript failed: exit status 7"), state: nodestate.Failed},
+	{rule: "download-damaged", reports: failed(plan.StageDownload, "the data does not have the hash in the descriptor"), state: nodestate.Failed},
+	{rule: "download-stalled", reports: failed(plan.StageDownload, "no data received for 1m0s, at 38 % (last error: )"), state: nodestate.Failed},
+	{rule: "kernel-panic", reports: stages(inventory.StageRequest), facts: console("[ 11.9] nvidia: probe failed", "[ 11.9] Kernel panic - not syncing: Fatal exception", "[ 12.0] ---[ end trace ]---")},
+	{rule: "boot-order", facts: console("Reboot and Select proper Boot device"), state: nodestate.Down, reports: stages(plan.StageSuccess)},
+	{rule: "emergency-mode", facts: console("You are in emergency mode. After logging in, type"), state: nodestate.Down, reports: stages(plan.StageSuccess)},
+	{rule: "fstab", facts: console("[FAILED] Failed to mount data.mount - /data.", "You are in emergency mode."), state: nodestate.Down, reports: stages(plan.StageSuccess)},
+	{rule: "library-missing", reports: stages(plan.StageSuccess), facts: console("/sbin/init: error while loading shared libraries: libmount.so.1: cannot open", "Kernel panic - not syncing: Attempted to kill init!")},
+	{rule: "sshd-configuration", state: nodestate.Up, reports: stages(plan.StageSuccess), facts: refusesPort22("sshd[311]: /etc/ssh/sshd_config: line 9: Bad configuration option: UseDSN")},
+	{rule: "no-link", reports: stages(inventory.StageRequest), facts: console("network: no network interface has a link after 30s")},
+	{rule: "killed", reports: stages(plan.StageDownload), facts: console("Out of memory: Killed process 812 (luna-install) total-vm:1")},
+	{rule: "hardware", reports: stages(plan.StageDownload), facts: console("mce: [Hardware Error]: CPU 3: Machine Check: 0 Bank 5")},
 	{rule: "no-init", reports: failed("install.handover", "cannot start the system of osimage 'compute': /sbin/init: no such file or directory. The node waits until a script, the image or the group changes"), state: nodestate.Failed},
-	{rule: "script-failed", reports: failed(boot.StagePreScript, "checking\nthe prescript failed: exit status 3"), state: nodestate.Failed},
-	{rule: "stage-failed", reports: failed(boot.StageSetNet, "write /etc/hostname: strange"), state: nodestate.Failed},
-	{rule: "power-off", reports: stages(boot.StageDownload), facts: power(api.PowerResult{Node: "node001", Power: "off", Head: "h1"})},
+	{rule: "script-failed", reports: failed(plan.StagePreScript, "checking\nthe prescript failed: exit status 3"), state: nodestate.Failed},
+	{rule: "stage-failed", reports: failed(plan.StageSetNet, "write /etc/hostname: strange"), state: nodestate.Failed},
+	{rule: "power-off", reports: stages(plan.StageDownload), facts: power(api.PowerResult{Node: "node001", Power: "off", Head: "h1"})},
 	{rule: "foreign-dhcp", reports: dhcpOnly, events: []api.Event{offer, {Type: api.EventForeign, Network: "cluster", Server: netip.MustParseAddr("10.30.9.9")}, offer}},
 	{rule: "address-in-use", reports: dhcpOnly, events: []api.Event{offer, {Type: api.EventDHCP, Network: "cluster", Failed: true, Message: "a machine found its address in use by another"}}},
 	{rule: "dhcp-refused", events: []api.Event{{Type: api.EventDHCP, Network: "cluster", Failed: true, Message: "10.30.0.1 is leased"}}, state: nodestate.New},
@@ -255,10 +255,10 @@ var scenes = []scene{
 	{rule: "loader-not-started", document: `{"groups": {"compute": {"bmcsetup": ""}}}`, reports: dhcpOnly, events: []api.Event{offer, loader, httpOffer}},
 	{rule: "script-not-requested", reports: dhcpOnly, events: []api.Event{offer, loader, ipxe}},
 	{rule: "script-not-requested", reports: dhcpOnly, events: []api.Event{offer, loader, ipxe, {Type: api.EventFile, File: "first/TICKET", Sent: 300, Size: 300}, ipxe}},
-	{rule: "installer-silent", reports: stages(inventory.StageAddress, boot.StageBootRequest)},
-	{rule: "restarts-after-installation", state: nodestate.Looping, reports: stages(boot.StageBootRequest, boot.StageSuccess, boot.StageBootRequest, boot.StageSuccess, boot.StageBootRequest, boot.StageRequest)},
-	{rule: "restarts-after-installation", state: nodestate.Looping, reports: stages(boot.StageBootRequest, boot.StageSuccess, boot.StageBootRequest, boot.StageSuccess, boot.StageBootRequest)},
-	{rule: "restarts-during-installation", state: nodestate.Looping, reports: stages(boot.StageBootRequest, boot.StageRequest, boot.StageBootRequest, boot.StageRequest)},
+	{rule: "installer-silent", reports: stages(inventory.StageAddress, inventory.StageRequest)},
+	{rule: "restarts-after-installation", state: nodestate.Looping, reports: stages(inventory.StageRequest, plan.StageSuccess, inventory.StageRequest, plan.StageSuccess, inventory.StageRequest, plan.StageRequest)},
+	{rule: "restarts-after-installation", state: nodestate.Looping, reports: stages(inventory.StageRequest, plan.StageSuccess, inventory.StageRequest, plan.StageSuccess, inventory.StageRequest)},
+	{rule: "restarts-during-installation", state: nodestate.Looping, reports: stages(inventory.StageRequest, plan.StageRequest, inventory.StageRequest, plan.StageRequest)},
 	{rule: "wrong-mac", state: nodestate.New, facts: stranger("52:54:00:00:00:0a")},
 	{rule: "unknown-mac", state: nodestate.New, facts: stranger("3c:ec:ef:12:34:56")},
 	{rule: "no-request", state: nodestate.New, facts: func(f *Facts) {
@@ -269,19 +269,19 @@ var scenes = []scene{
 		f.Events = []api.Event{{Type: api.EventDHCP, Time: now.Add(-3 * time.Second), Node: "node001", Head: "h1", Network: "cluster", Address: address, Firmware: "PXE, BIOS", File: "undionly.kpxe"}}
 	}},
 	{rule: "boots-from-disk", state: nodestate.New, facts: stranger("52:54:00:00:00:10"), events: []api.Event{{Type: api.EventDHCP, Network: "cluster", Address: address, Accepted: true}}},
-	{rule: "stopped-answering", state: nodestate.Down, reports: stages(boot.StageSuccess)},
-	{rule: "no-power", state: nodestate.Down, reports: stages(boot.StageSuccess), facts: power(noAnswer)},
-	{rule: "never-up", reports: stages(boot.StageSuccess)},
-	{rule: "never-up", document: `{"groups": {"compute": {"bmcsetup": "", "interfaces": {"ib0": {"4": "storage"}}}}}`, reports: stages(boot.StageSuccess)},
-	{rule: "no-ssh", state: nodestate.Up, reports: stages(boot.StageSuccess), facts: refusesPort22()},
-	{rule: "emergency-mode", state: nodestate.Up, reports: stages(boot.StageSuccess), facts: refusesPort22("You are in emergency mode. After logging in, type")},
-	{rule: "disk-silent", document: localBoot, reports: append(stages(boot.StageSuccess), fromDisk)},
+	{rule: "stopped-answering", state: nodestate.Down, reports: stages(plan.StageSuccess)},
+	{rule: "no-power", state: nodestate.Down, reports: stages(plan.StageSuccess), facts: power(noAnswer)},
+	{rule: "never-up", reports: stages(plan.StageSuccess)},
+	{rule: "never-up", document: `{"groups": {"compute": {"bmcsetup": "", "interfaces": {"ib0": {"4": "storage"}}}}}`, reports: stages(plan.StageSuccess)},
+	{rule: "no-ssh", state: nodestate.Up, reports: stages(plan.StageSuccess), facts: refusesPort22()},
+	{rule: "emergency-mode", state: nodestate.Up, reports: stages(plan.StageSuccess), facts: refusesPort22("You are in emergency mode. After logging in, type")},
+	{rule: "disk-silent", document: localBoot, reports: append(stages(plan.StageSuccess), fromDisk)},
 	{rule: "disk-silent", document: localBoot, reports: []inventory.Status{fromDisk}, facts: console("grub rescue>", "Luna: node001 boots from its own disk", "PXE-E61: Media test failure")},
 	{rule: "disk-not-bootable", document: localBoot, reports: []inventory.Status{fromDisk}, facts: console("Luna: node001 boots from its own disk", "grub rescue>")},
 	{rule: "kernel-panic", document: localBoot, reports: []inventory.Status{fromDisk}, facts: console("Kernel panic - not syncing: VFS: Unable to mount root fs")},
 	{rule: "power-off", document: `{"groups": {"compute": {"partscript": "mkfs.ext4 /dev/sda"}}}`, state: nodestate.Off, selected: []string{"node001"}},
-	{rule: "script-hangs", reports: stages(boot.StageBootRequest, boot.StageRequest, boot.StagePartScript)},
-	{rule: "installer-stopped", reports: stages(boot.StageBootRequest, boot.StageRequest, boot.StageUnpack)},
+	{rule: "script-hangs", reports: stages(inventory.StageRequest, plan.StageRequest, plan.StagePartScript)},
+	{rule: "installer-stopped", reports: stages(inventory.StageRequest, plan.StageRequest, plan.StageUnpack)},
 	{rule: "unexplained", reports: dhcpOnly},
 	{rule: "critical-health", state: nodestate.Up, facts: power(api.PowerResult{Node: "node001", Power: "on", Reading: &api.BMCReading{Health: "Critical", Events: []api.BMCEvent{{Time: now, Message: "Fan 3 has failed."}}}})},
 	{rule: "bmc-certificate", state: nodestate.Up, facts: power(api.PowerResult{Node: "node001", Error: "another certificate", BMC: &api.BMCReport{Certificate: "b", Pinned: "a"}})},
@@ -289,12 +289,12 @@ var scenes = []scene{
 	{rule: "unexplained", reports: dhcpOnly, facts: power(api.PowerResult{Node: "node001", Silent: true, Slow: true, Error: "the BMC does not answer"})},
 	{rule: "bmc-silent", state: nodestate.Up, facts: power(api.PowerResult{Node: "node001", Head: "h1", Silent: true, Error: "the BMC does not answer: there is no machine at 10.31.0.1: check the cable and the address"})},
 	{rule: "bmc-error", state: nodestate.Up, facts: power(api.PowerResult{Node: "node001", Head: "h1", Error: "the BMC refuses user and password: 10.31.0.1 has another password for user \"ladmin\""})},
-	{rule: "failed-command", state: nodestate.Up, reports: []inventory.Status{{Stage: boot.StageSuccess, Run: "r", Number: 1, Problems: []string{"postscript: line 3: grub2-install /dev/sda: exit 127"}}}},
+	{rule: "failed-command", state: nodestate.Up, reports: []inventory.Status{{Stage: plan.StageSuccess, Run: "r", Number: 1, Problems: []string{"postscript: line 3: grub2-install /dev/sda: exit 127"}}}},
 	{rule: "missing-interface", state: nodestate.Up, reports: []inventory.Status{{
-		Stage: boot.StageSuccess, Run: "r", Number: 1,
+		Stage: plan.StageSuccess, Run: "r", Number: 1,
 		Problems: []string{"interface ib0 is missing: the node has only eno1, ibp65s0"}, Topics: []problem.Topic{{Kind: problem.Card, Subject: "ib0"}},
 	}}},
-	{rule: "failed-setup", state: nodestate.Up, reports: []inventory.Status{{Stage: boot.StageSuccess, Run: "r", Number: 1, Problems: []string{"file /etc/motd: the head cannot render the file"}}}},
+	{rule: "failed-setup", state: nodestate.Up, reports: []inventory.Status{{Stage: plan.StageSuccess, Run: "r", Number: 1, Problems: []string{"file /etc/motd: the head cannot render the file"}}}},
 	{rule: "never-installed", state: nodestate.Up, selected: []string{"node001"}, reports: []inventory.Status{{Up: true, UpSince: now.Add(-time.Minute)}}},
 	{rule: "shared-port", state: nodestate.Up, document: `{"nodes": {"node001": {"switch": "sw1", "port": "7"}, "node002": {"switch": "sw1", "port": "7"}}}`},
 	{rule: "wrong-port", state: nodestate.Up, document: `{"nodes": {"node001": {"switch": "sw1", "port": "7"}}}`, facts: func(f *Facts) {
@@ -369,7 +369,7 @@ func (c scene) findings(t *testing.T) []api.Finding {
 	return s.explain(state, c.selected...)
 }
 
-var startedMemtest = []inventory.Status{{Stage: boot.StageBootRequest, Message: boothistory.NetbootMessage(&inventory.Netboot{Name: "memtest"})}}
+var startedMemtest = []inventory.Status{{Stage: inventory.StageRequest, Message: boothistory.NetbootMessage(&inventory.Netboot{Name: "memtest"})}}
 
 // TestRules verifies that each rule applies in its scene, and compares the texts with testdata/findings.txt.
 func TestRules(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/erasure"
@@ -50,15 +49,15 @@ func TestRelatedChange(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t)
 			if tc.good > 0 {
-				for i, stage := range []string{boot.StageBootRequest, boot.StageSuccess} {
+				for i, stage := range []string{inventory.StageRequest, plan.StageSuccess} {
 					c.report(t, tc.good-time.Duration(i)*time.Minute, inventory.Status{Stage: stage})
 				}
 			}
 			for ago, document := range tc.changes {
 				c.change(t, ago, document)
 			}
-			c.report(t, 13*time.Minute, inventory.Status{Stage: boot.StageBootRequest})
-			c.report(t, 12*time.Minute, inventory.Status{Stage: boot.StagePostScript, Failed: true, Message: "the postscript failed: exit status 7"})
+			c.report(t, 13*time.Minute, inventory.Status{Stage: inventory.StageRequest})
+			c.report(t, 12*time.Minute, inventory.Status{Stage: plan.StagePostScript, Failed: true, Message: "the postscript failed: exit status 7"})
 			f := ruleFor(t, "script-failed", c.explain(nodestate.NodeState{State: nodestate.Failed, Since: now.Add(-12 * time.Minute)}))
 			var objects []string
 			if f.Change != nil {

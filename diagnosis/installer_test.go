@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
 func TestOtherArchitecture(t *testing.T) {
 	c := newCluster(t)
-	message := boot.MessageOtherProcessor + " arm64, but version 0123456789abcdef of osimage 'compute' is for amd64: move node"
+	message := released.Architecture + " arm64, but version 0123456789abcdef of osimage 'compute' is for amd64: move node"
 	c.do(t, time.Hour, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: inventory.Status{Stage: inventory.StageRequest, Failed: true, Message: message}}}})
 	f := ruleFor(t, "other-architecture", c.explain(nodestate.NodeState{State: nodestate.Failed}))
 	if want := "the machine has the architecture arm64, and osimage compute is for amd64"; f.Cause != want {

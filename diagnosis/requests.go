@@ -346,11 +346,11 @@ func waitsForInstaller(n *node) *match {
 	if loop := n.loop(); len(loop) >= 2 && !strings.HasPrefix(nodestate.LastStage(loop[len(loop)-2]), "boot.") {
 		return nil
 	}
-	if n.status.Stage != boot.StageBootRequest || n.status.MayRun() || n.state.Queued > 0 || n.state.State == nodestate.Booting && n.site.Now.Sub(n.status.Time) < kernelTimeout {
+	if n.status.Stage != inventory.StageRequest || n.status.MayRun() || n.state.Queued > 0 || n.state.State == nodestate.Booting && n.site.Now.Sub(n.status.Time) < kernelTimeout {
 		return nil
 	}
 	m := because(fmt.Sprintf("the machine received its boot script from head %s %s", n.status.Head, n.site.ago(n.status.Time)))
-	if n.status.Message == boot.MessageKexec {
+	if n.status.Message == nodestate.MessageKexec {
 		m = because("luna node redeploy began a kexec " + n.site.ago(n.status.Time) + ": some network cards work only after a reset")
 	} else if last, _ := n.step(); last.Type == api.EventFile {
 		m.evidence = append(m.evidence, n.site.describe(last))

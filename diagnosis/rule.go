@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
@@ -109,7 +108,7 @@ func says(pattern string, phrases ...string) func(*node) *match {
 		console := n.site.Console[n.Name]
 		console = console[max(0, len(console)-freshLines):] // earlier lines are from earlier problems
 		for i := len(console) - 1; i >= 0; i-- {
-			if n.isLocal && strings.Contains(console[i], boot.MessageLocalBoot) { // iPXE prints this line before the disk boots
+			if n.isLocal && strings.Contains(console[i], inventory.MessageLocalBoot) { // iPXE prints this line before the disk boots
 				break
 			}
 			if m := named(re, console[i]); m != nil {

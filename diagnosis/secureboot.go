@@ -8,6 +8,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -59,7 +60,7 @@ var secureBootRules = []rule{
 		},
 	},
 	{
-		name: "grub-initrd", fields: softwareFields, node: says(boot.MessageInitrdRefused + `[^:]*: (?P<reason>.*)`),
+		name: "grub-initrd", fields: softwareFields, node: says(released.InitrdRefused + `[^:]*: (?P<reason>.*)`),
 		heading: "GRUB cannot load the initrd",
 		cause:   "GRUB cannot start the kernel of osimage {image}: {reason}",
 		remedies: remedies{
@@ -148,7 +149,7 @@ func lacksSignedIPXE(n *node) *match {
 }
 
 var (
-	grubRefuses = says(boot.MessageKernelRefused + `[^:]*: (?P<reason>.*)`)
+	grubRefuses = says(released.KernelRefused + `[^:]*: (?P<reason>.*)`)
 	shimRefuses = says(`bad shim (lock )?signature|has invalid signature`)
 )
 
@@ -164,7 +165,7 @@ func hasRefusedKernel(n *node) *match {
 	if m := repeatsShim(n); m != nil {
 		return withIssuers(m, files).with("reason", reason+", or the firmware lacks the UEFI CA of the shim")
 	}
-	if m := shimRefuses(n); m != nil && !n.status.Failed && n.status.Stage == boot.StageBootRequest {
+	if m := shimRefuses(n); m != nil && !n.status.Failed && n.status.Stage == inventory.StageRequest {
 		return m.with("reason", reason)
 	}
 	return nil

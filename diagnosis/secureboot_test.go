@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -39,9 +39,9 @@ func secureBootScenes() []scene {
 	unsignedIPXE := []api.Event{ask("PXE", "snponly.efi"), read("snponly.efi")}
 	const of = " of osimage 'compute', version 0123456789abcdef: "
 	refused := func(message string) []inventory.Status {
-		return []inventory.Status{{Stage: boot.StageBootRequest, Failed: true, Message: message}}
+		return []inventory.Status{{Stage: inventory.StageRequest, Failed: true, Message: message}}
 	}
-	started := stages(boot.StageBootRequest)
+	started := stages(inventory.StageRequest)
 	const ca2011, ca2023 = "Microsoft Corporation UEFI CA 2011", "Microsoft UEFI CA 2023"
 	newShim := signed(func(s *inventory.SignedBoot) {
 		s.ShimIssuers = []string{ca2023}
@@ -62,11 +62,11 @@ func secureBootScenes() []scene {
 			s.GRUB, s.Problem = inventory.Artifact{}, "the tree has no signed GRUB: install grub2-efi-x64 in the image"
 		})},
 		{rule: "signed-ipxe-missing", document: withIPXE, version: signed(nil), reports: dhcpOnly, events: unsignedIPXE},
-		{rule: "kernel-signature", document: withGRUB, version: signed(nil), reports: refused(boot.MessageKernelRefused + of + "the kernel has no signature"), state: nodestate.Failed},
+		{rule: "kernel-signature", document: withGRUB, version: signed(nil), reports: refused(released.KernelRefused + of + "the kernel has no signature"), state: nodestate.Failed},
 		{rule: "kernel-signature", document: withIPXE, version: signed(func(s *inventory.SignedBoot) { s.UnsignedKernel = true }), reports: started, events: []api.Event{pxe}},
 		{rule: "kernel-signature", document: withIPXE, version: signed(nil), reports: started, events: []api.Event{pxe, imageShim, imageShim, imageShim}},
 		{rule: "kernel-signature", reports: started, facts: console("error: bad shim signature.")},
-		{rule: "grub-initrd", document: withGRUB, version: signed(nil), reports: refused(boot.MessageInitrdRefused + of + "the firmware has too little memory"), state: nodestate.Failed},
+		{rule: "grub-initrd", document: withGRUB, version: signed(nil), reports: refused(released.InitrdRefused + of + "the firmware has too little memory"), state: nodestate.Failed},
 		{rule: "grub-without-http", document: withGRUB, version: signed(func(s *inventory.SignedBoot) { s.NoHTTP = true }), reports: dhcpOnly, events: []api.Event{ask("HTTP boot", dir+"shimx64.efi"), shim, grub}},
 		{rule: "shim-not-started", document: withGRUB, version: signed(nil), reports: dhcpOnly, events: []api.Event{pxe, shim, ask("HTTP boot", dir+"shimx64.efi")}},
 		{rule: "signed-loader-not-started", document: withGRUB, version: signed(nil), reports: dhcpOnly, events: []api.Event{pxe, shim, grub}},

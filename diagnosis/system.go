@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
@@ -162,7 +161,7 @@ func restartsFromDisk(n *node) *match {
 }
 
 func neverAnswered(n *node) *match {
-	if n.status.Stage != boot.StageSuccess || !n.isSilent() {
+	if n.status.Stage != plan.StageSuccess || !n.isSilent() {
 		return nil
 	}
 	others := ""

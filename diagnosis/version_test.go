@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
@@ -31,8 +31,8 @@ func TestVersionsAndOptions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, version := newCluster(t), good
-			c.report(t, 6*time.Hour, inventory.Status{Stage: boot.StageBootRequest})
-			c.report(t, 5*time.Hour, inventory.Status{Stage: boot.StageSuccess, Version: good})
+			c.report(t, 6*time.Hour, inventory.Status{Stage: inventory.StageRequest})
+			c.report(t, 5*time.Hour, inventory.Status{Stage: plan.StageSuccess, Version: good})
 			c.report(t, 5*time.Hour, inventory.Status{Up: true, UpSince: now.Add(-4 * time.Hour)})
 			for i, id := range tc.packs {
 				ago := time.Duration(120-i) * time.Minute
@@ -43,8 +43,8 @@ func TestVersionsAndOptions(t *testing.T) {
 			}
 			c.change(t, time.Hour, tc.document)
 			for ago := 20 * time.Minute; ago > 10*time.Minute; ago -= 3 * time.Minute {
-				c.report(t, ago, inventory.Status{Stage: boot.StageBootRequest})
-				c.report(t, ago-time.Minute, inventory.Status{Stage: boot.StageSuccess, Version: version})
+				c.report(t, ago, inventory.Status{Stage: inventory.StageRequest})
+				c.report(t, ago-time.Minute, inventory.Status{Stage: plan.StageSuccess, Version: version})
 			}
 			state := nodestate.NodeState{State: nodestate.Looping, Boots: 4, Since: now.Add(-20 * time.Minute), Version: version, Outdated: tc.wanted != "", Wanted: tc.wanted}
 			f := ruleFor(t, "restarts-after-installation", c.explain(state))

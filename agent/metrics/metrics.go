@@ -20,7 +20,7 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/observe"
 	"github.com/clustervision/luna/agent/status"
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -91,9 +91,9 @@ func (r *Registry) CountBoots(before, after *inventory.Inventory, recorded []inv
 		case report.Failed && known && last.Failed && last.Stage == report.Stage:
 		case report.Failed:
 			r.failed.Add(1)
-		case report.Stage == boot.StageSuccess && ok && len(s.Boots) > 0:
+		case report.Stage == plan.StageSuccess && ok && len(s.Boots) > 0:
 			b := s.Boots[len(s.Boots)-1]
-			if end, ok := b.At(boot.StageSuccess); ok {
+			if end, ok := b.At(plan.StageSuccess); ok {
 				r.finished.Add(1)
 				r.durations.Observe(end.Sub(b.Start).Seconds())
 			}

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,7 +17,7 @@ func TestCountBoots(t *testing.T) {
 	start := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 	before := inventory.Empty()
 	var last inventory.Status
-	for i, stage := range []string{inventory.StageAddress, boot.StageBootRequest, boot.StageBootRequest, boot.StagePartScript, boot.StageSuccess} {
+	for i, stage := range []string{inventory.StageAddress, inventory.StageRequest, inventory.StageRequest, plan.StagePartScript, plan.StageSuccess} {
 		report := inventory.Status{Node: 7, Stage: stage, Time: start.Add(time.Duration(i) * 10 * time.Second), Failed: i == 1 || i == 2}
 		report.Boots = report.AddBoot(last)
 		tx := inventory.Empty().Begin()

@@ -76,7 +76,7 @@ func merge(older, newer []inventory.Status) []inventory.Status {
 
 // handle takes the report of a node. At the end of an installation, handle returns after the inventory of
 // the local head has the end, because the token for the next boot of the node depends on the end.
-func (r *reports) handle(n *inventory.Node, report boot.Report) {
+func (r *reports) handle(n *inventory.Node, report plan.Report) {
 	if report.FinishedBoots == 0 {
 		r.take(n, report)
 		return
@@ -100,18 +100,18 @@ func machineOf(inv *inventory.Inventory, n *inventory.Node) (machine uint64, isP
 	return inv.StoredStatus(n.ID).Machine, exists && now.MAC == n.MAC
 }
 
-func (r *reports) take(n *inventory.Node, report boot.Report) {
+func (r *reports) take(n *inventory.Node, report plan.Report) {
 	inv := r.mesh.View()
 	if _, isPresent := machineOf(inv, n); !isPresent {
 		return
 	}
 	now := time.Now().UTC()
-	s := nodestate.OfReport(inv, n, plan.ReportOf[inventory.BMCLogin](report))
+	s := nodestate.OfReport(inv, n, report)
 	s.Time = now
 	s.Head = r.mesh.Name
 	s.Topics = report.Topics
 	if report.BMC != nil {
-		r.logins.Add(n, *report.BMC)
+		r.logins.Add(n, inventory.BMCLogin(*report.BMC))
 	}
 	if report.BMCVLAN != nil {
 		r.logins.AddVLAN(n, *report.BMCVLAN)
@@ -135,7 +135,7 @@ func (r *reports) take(n *inventory.Node, report boot.Report) {
 // add adds a new stage. The stages after a download keep its percentage, because people see the percentage
 // until the inventory has the next stage.
 func (r *reports) add(node string, s inventory.Status, percent float64) {
-	if s.Stage == boot.StageDownload {
+	if s.Stage == plan.StageDownload {
 		r.setPercent(node, percent, s.Time)
 	}
 	delay := stageDelay

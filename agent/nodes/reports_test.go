@@ -15,6 +15,7 @@ import (
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
@@ -27,10 +28,10 @@ func TestMergeReports(t *testing.T) {
 	for i, s := range []inventory.Status{
 		{Stage: inventory.StageAddress},
 		{Stage: inventory.StageAddress}, // the request of iPXE
-		{Stage: boot.StageBootRequest},
-		{Stage: boot.StageRequest, Run: "first", Number: 1, Problems: []string{"BMC: no answer"}},
-		{Stage: boot.StageSuccess, Run: "first", Number: 9, FinishedBoots: 3},
-		{Stage: boot.StageUnpack, Run: "first", Number: 5}, // late
+		{Stage: inventory.StageRequest},
+		{Stage: plan.StageRequest, Run: "first", Number: 1, Problems: []string{"BMC: no answer"}},
+		{Stage: plan.StageSuccess, Run: "first", Number: 9, FinishedBoots: 3},
+		{Stage: plan.StageUnpack, Run: "first", Number: 5}, // late
 		{Up: true, UpSince: at(6)},
 		{Up: false, UpSince: at(7)},
 	} {
@@ -68,13 +69,13 @@ func TestBeginsBoot(t *testing.T) {
 		awake    time.Duration // since the last report
 		want     bool
 	}{
-		"after an installation":               {inventory.Status{Stage: boot.StageSuccess}, boot.PXE, time.Hour, true},
+		"after an installation":               {inventory.Status{Stage: plan.StageSuccess}, boot.PXE, time.Hour, true},
 		"the firmware repeats its request":    {inventory.Status{Stage: inventory.StageAddress}, boot.PXE, -time.Minute, false},
 		"iPXE after the firmware":             {inventory.Status{Stage: inventory.StageAddress}, boot.IPXE, -time.Second, false},
 		"switched on a day later":             {inventory.Status{Stage: inventory.StageAddress}, boot.PXE, 24 * time.Hour, true},
-		"the kernel has crashed":              {inventory.Status{Stage: boot.StageBootRequest}, boot.PXE, -time.Minute, true},
-		"the kernel has crashed, iPXE in ROM": {inventory.Status{Stage: boot.StageBootRequest}, boot.IPXE, -time.Minute, true},
-		"the boot menu asks again":            {inventory.Status{Stage: boot.StageBootRequest, Failed: true}, boot.IPXE, -time.Minute, false},
+		"the kernel has crashed":              {inventory.Status{Stage: inventory.StageRequest}, boot.PXE, -time.Minute, true},
+		"the kernel has crashed, iPXE in ROM": {inventory.Status{Stage: inventory.StageRequest}, boot.IPXE, -time.Minute, true},
+		"the boot menu asks again":            {inventory.Status{Stage: inventory.StageRequest, Failed: true}, boot.IPXE, -time.Minute, false},
 	} {
 		test.known.Time = now
 		if got := nodestate.IsNewRequest(&test.known, test.firmware == boot.IPXE, now.Add(test.awake)); got != test.want {
@@ -87,13 +88,13 @@ func TestBeginsBoot(t *testing.T) {
 func TestPercentAfterTheDownload(t *testing.T) {
 	at := func(stage string) inventory.Status { return inventory.Status{Stage: stage, Time: time.Now()} }
 	r := newReports(nil, nil, nil)
-	r.add("node001", at(boot.StageDownload), 0)
+	r.add("node001", at(plan.StageDownload), 0)
 	r.setPercent("node001", 98, time.Now())
-	r.add("node001", at(boot.StageUnpack), 0)
+	r.add("node001", at(plan.StageUnpack), 0)
 	if got := r.progress()["node001"].Percent; got != 98 {
 		t.Errorf("%v percent after the download, want 98", got)
 	}
-	r.add("node001", at(boot.StageDownload), 0)
+	r.add("node001", at(plan.StageDownload), 0)
 	if got := r.progress()["node001"].Percent; got != 0 {
 		t.Errorf("%v percent at the beginning of the next download, want 0", got)
 	}
@@ -121,8 +122,8 @@ func TestStoredReports(t *testing.T) {
 			}()
 		}
 		order := []string{
-			inventory.StageAddress, boot.StageBootRequest, boot.StageRequest, boot.StagePreScript, boot.StagePartScript, boot.StageDownload,
-			boot.StageUnpack, boot.StageSetNet, boot.StagePostScript, boot.StageSuccess,
+			inventory.StageAddress, inventory.StageRequest, plan.StageRequest, plan.StagePreScript, plan.StagePartScript, plan.StageDownload,
+			plan.StageUnpack, plan.StageSetNet, plan.StagePostScript, plan.StageSuccess,
 		}
 		random := rand.New(rand.NewPCG(1, 1))
 		var storm sync.WaitGroup
@@ -136,7 +137,7 @@ func TestStoredReports(t *testing.T) {
 						heads[0].stages.Add(fmt.Sprint(i), []inventory.Status{s}, mesh.Urgent)
 						continue
 					}
-					if stage == boot.StageSuccess {
+					if stage == plan.StageSuccess {
 						s.FinishedBoots = 1
 						heads[(i+1)%3].add(fmt.Sprint(i), s, 0)
 					}
@@ -158,7 +159,7 @@ func TestStoredReports(t *testing.T) {
 
 // TestTopicsOfProblems: the topics stay as long as their problems.
 func TestTopicsOfProblems(t *testing.T) {
-	s := inventory.Status{Stage: boot.StageSuccess, Run: "r", Problems: []string{"a text"}, Topics: []problem.Topic{{Kind: problem.File, Subject: "/a"}}}
+	s := inventory.Status{Stage: plan.StageSuccess, Run: "r", Problems: []string{"a text"}, Topics: []problem.Topic{{Kind: problem.File, Subject: "/a"}}}
 	if later := (inventory.Status{Stage: "job.ready"}).Replacing(s); !slices.Equal(later.Topics, s.Topics) {
 		t.Errorf("the topics are %v, want %v", later.Topics, s.Topics)
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -139,9 +139,9 @@ func TestUnknownMachines(t *testing.T) {
 // TestEventsOfInventory: a query contains the history of boots, the answers to pings and the changes of related objects.
 func TestEventsOfInventory(t *testing.T) {
 	start := time.Now().Add(-time.Minute).UTC()
-	status := inventory.Status{Stage: boot.StagePartScript, Time: start.Add(3 * time.Second), Boots: []inventory.Boot{
-		{Start: start.Add(-24 * time.Hour), Stages: []inventory.BootStage{{Stage: boot.StageBootRequest}, {Stage: inventory.StageUp, After: 30}}},
-		{Start: start, Failed: true, Message: "first line\nno disk\n", Stages: []inventory.BootStage{{Stage: inventory.StageAddress, Head: "h2"}, {Stage: boot.StagePartScript, After: 3}}},
+	status := inventory.Status{Stage: plan.StagePartScript, Time: start.Add(3 * time.Second), Boots: []inventory.Boot{
+		{Start: start.Add(-24 * time.Hour), Stages: []inventory.BootStage{{Stage: inventory.StageRequest}, {Stage: inventory.StageUp, After: 30}}},
+		{Start: start, Failed: true, Message: "first line\nno disk\n", Stages: []inventory.BootStage{{Stage: inventory.StageAddress, Head: "h2"}, {Stage: plan.StagePartScript, After: 3}}},
 	}}
 	inv := fixture(status)
 	tx := inv.Begin()

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -18,8 +18,8 @@ func TestOrderOfFastBoots(t *testing.T) {
 		{Type: api.EventReport, Stage: inventory.StageRequest},
 		{Type: api.EventFile, File: "/boot/v1/vmlinuz"},
 		{Type: api.EventFile, File: "/boot/v1/initrd/TICKET"},
-		{Type: api.EventReport, Stage: boot.StageRequest},
-		{Type: api.EventReport, Stage: boot.StageSuccess},
+		{Type: api.EventReport, Stage: plan.StageRequest},
+		{Type: api.EventReport, Stage: plan.StageSuccess},
 	}
 	for pause := time.Millisecond; pause < 120*time.Millisecond; pause += time.Millisecond {
 		start := time.Now()

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -65,7 +66,7 @@ func (n *network) run(d time.Duration) {
 
 // TestPing: a new node is up a few seconds after its first answer, and down after three missing answers.
 func TestPing(t *testing.T) {
-	n := newNetwork(inventory.Status{Stage: boot.StageSuccess})
+	n := newNetwork(inventory.Status{Stage: plan.StageSuccess})
 	n.run(20 * time.Second)
 	if n.pings < 6 || len(n.reports) != 0 {
 		t.Errorf("%d pings of a new node, reports %q", n.pings, n.reports)
@@ -100,10 +101,10 @@ func TestPing(t *testing.T) {
 // TestPingAfterFastBoot: a node that boots again between two refreshes is up as soon as after any other boot.
 func TestPingAfterFastBoot(t *testing.T) {
 	for uptime := 4 * time.Second; uptime < time.Minute; uptime += time.Second {
-		n := newNetwork(inventory.Status{Stage: boot.StageSuccess})
+		n := newNetwork(inventory.Status{Stage: plan.StageSuccess})
 		n.answers = true
 		n.run(uptime)
-		n.inv = fixture(inventory.Status{Stage: boot.StageSuccess, Time: n.now})
+		n.inv = fixture(inventory.Status{Stage: plan.StageSuccess, Time: n.now})
 		n.run(4 * time.Second)
 		if len(n.reports) != 2 {
 			t.Errorf("a second boot after %s: reports %q", uptime, n.reports)
@@ -120,13 +121,13 @@ func TestPingTargets(t *testing.T) {
 	}{
 		{inventory.Status{}, true},
 		{inventory.Status{Up: true, UpSince: time.Now()}, true},
-		{inventory.Status{Stage: boot.StageSuccess}, true},
+		{inventory.Status{Stage: plan.StageSuccess}, true},
 		{inventory.Status{Stage: "job.ready"}, true},
-		{inventory.Status{Stage: boot.StageBootRequest, Message: boot.MessageLocalBoot}, true},
-		{inventory.Status{Stage: boot.StageBootRequest, Message: boot.MessageService}, false},
+		{inventory.Status{Stage: inventory.StageRequest, Message: inventory.MessageLocalBoot}, true},
+		{inventory.Status{Stage: inventory.StageRequest, Message: nodestate.MessageService}, false},
 		{inventory.Status{Stage: inventory.StageAddress}, false},
-		{inventory.Status{Stage: boot.StageUnpack}, false},
-		{inventory.Status{Stage: boot.StagePostScript, Failed: true}, false},
+		{inventory.Status{Stage: plan.StageUnpack}, false},
+		{inventory.Status{Stage: plan.StagePostScript, Failed: true}, false},
 	} {
 		n := newNetwork(test.status)
 		n.run(time.Minute)

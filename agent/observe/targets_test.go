@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -26,7 +26,7 @@ func TestTargetsFollowChanges(t *testing.T) {
 				}
 			}
 			tx.Put(&inventory.Node{ID: id, Name: fmt.Sprint("n", id, "-", step), Group: 2, Interfaces: map[inventory.ID]inventory.Addresses{1: {V4: a}}})
-			tx.Put(&inventory.Status{Node: inventory.ID(10 + random.IntN(6)), Stage: []string{boot.StageUnpack, boot.StageSuccess}[random.IntN(2)]})
+			tx.Put(&inventory.Status{Node: inventory.ID(10 + random.IntN(6)), Stage: []string{plan.StageUnpack, plan.StageSuccess}[random.IntN(2)]})
 		}
 		n.inv = tx.Commit(1)
 		responsible := random.IntN(10) > 0

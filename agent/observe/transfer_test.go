@@ -20,6 +20,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/boot/tftp"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -88,8 +89,8 @@ func TestWatchHTTP(t *testing.T) {
 func TestRefusedRequests(t *testing.T) {
 	for stage, want := range map[string]string{
 		inventory.StageAddress: "file node001 undionly.kpxe 0/0 failed: file does not exist",
-		boot.StageDownload:     "file node001 undionly.kpxe 0/0 failed: file does not exist",
-		boot.StageSuccess:      "",
+		plan.StageDownload:     "file node001 undionly.kpxe 0/0 failed: file does not exist",
+		plan.StageSuccess:      "",
 	} {
 		o := testObserver(fixture(inventory.Status{Stage: stage}))
 		open := o.WatchTFTP(func(string, netip.Addr) (io.ReadSeekCloser, error) { return nil, fs.ErrNotExist })

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
@@ -42,66 +42,66 @@ func TestReviewNodes(t *testing.T) {
 	}{
 		"never reported": {state: nodestate.New},
 		"installed long ago": {
-			status: &status{Stage: boot.StageSuccess, Time: reviewed.Add(-1e6 * time.Second)},
+			status: &status{Stage: plan.StageSuccess, Time: reviewed.Add(-1e6 * time.Second)},
 			state:  nodestate.Booted,
 		},
 		"installed with faults": {
-			status: &status{Stage: boot.StageSuccess, Problems: []string{"BMC: no answer"}},
+			status: &status{Stage: plan.StageSuccess, Problems: []string{"BMC: no answer"}},
 			state:  nodestate.Booted,
 			want:   "incomplete install.success: BMC: no answer",
 		},
 		"a script failed": {
-			status: &status{Stage: boot.StagePartScript, Failed: true, Message: "+ wipefs -a /dev/nvme0n1\nwipefs: no such file\n\nexit status 1\n", Time: reviewed.Add(200 * time.Hour)},
+			status: &status{Stage: plan.StagePartScript, Failed: true, Message: "+ wipefs -a /dev/nvme0n1\nwipefs: no such file\n\nexit status 1\n", Time: reviewed.Add(200 * time.Hour)},
 			state:  nodestate.Failed,
 			want:   "failed install.partscript: exit status 1",
 		},
 		"no image": {
-			status: &status{Stage: boot.StageBootRequest, Failed: true, Message: "osimage 'compute' is not built"},
+			status: &status{Stage: inventory.StageRequest, Failed: true, Message: "osimage 'compute' is not built"},
 			state:  nodestate.Failed,
 			want:   "failed boot.request: osimage 'compute' is not built",
 		},
 		"a stage that has just begun": {
-			status: &status{Stage: boot.StageBootRequest, Time: reviewed.Add(4 * ago)},
+			status: &status{Stage: inventory.StageRequest, Time: reviewed.Add(4 * ago)},
 			state:  nodestate.Booting,
 		},
 		"no report after the kernel": {
-			status: &status{Stage: boot.StageBootRequest, Time: reviewed.Add(7 * ago)},
+			status: &status{Stage: inventory.StageRequest, Time: reviewed.Add(7 * ago)},
 			state:  nodestate.Stalled,
 			want:   "stalled boot.request: no report for 7 min",
 		},
 		"a long time in the queue for the kernel": {
-			status: &status{Stage: boot.StageBootRequest, Time: reviewed.Add(7 * ago)}, progress: map[string]nodestate.Progress{"node001": {Queued: 419}},
+			status: &status{Stage: inventory.StageRequest, Time: reviewed.Add(7 * ago)}, progress: map[string]nodestate.Progress{"node001": {Queued: 419}},
 			state: nodestate.Booting,
 		},
 		"a long script": {
-			status: &status{Stage: boot.StagePostScript, Time: reviewed.Add(14 * ago)},
+			status: &status{Stage: plan.StagePostScript, Time: reviewed.Add(14 * ago)},
 			state:  nodestate.Booting,
 		},
 		"a hanging script": {
-			status: &status{Stage: boot.StagePostScript, Time: reviewed.Add(16 * ago)},
+			status: &status{Stage: plan.StagePostScript, Time: reviewed.Add(16 * ago)},
 			state:  nodestate.Stalled,
 			want:   "stalled install.postscript: no report for 16 min",
 		},
 		"a long download": {
-			status: &status{Stage: boot.StageDownload, Time: reviewed.Add(60 * ago)}, progress: map[string]nodestate.Progress{"node001": {Age: 3}},
+			status: &status{Stage: plan.StageDownload, Time: reviewed.Add(60 * ago)}, progress: map[string]nodestate.Progress{"node001": {Age: 3}},
 			state: nodestate.Booting,
 		},
 		"switched off while it downloads": {
-			status: &status{Stage: boot.StageDownload, Time: reviewed.Add(3 * ago)},
+			status: &status{Stage: plan.StageDownload, Time: reviewed.Add(3 * ago)},
 			state:  nodestate.Stalled,
 			want:   "stalled install.download: no report for 3 min",
 		},
 		"a time in the future": {
-			status: &status{Stage: boot.StageDownload, Time: reviewed.Add(84 * time.Hour), Head: "h3"},
+			status: &status{Stage: plan.StageDownload, Time: reviewed.Add(84 * time.Hour), Head: "h3"},
 			state:  nodestate.Stalled,
 			want:   "stalled install.download: the time of the last report is unknown: the clocks of the heads differed (head 'h3' took the report)",
 		},
 		"local boot": {
-			node: inventory.Node{NodeSettings: inventory.NodeSettings{LocalBoot: true}}, status: &status{Stage: boot.StageBootRequest, Message: boot.MessageLocalBoot, Time: reviewed.Add(99 * ago)},
+			node: inventory.Node{NodeSettings: inventory.NodeSettings{LocalBoot: true}}, status: &status{Stage: inventory.StageRequest, Message: inventory.MessageLocalBoot, Time: reviewed.Add(99 * ago)},
 			state: nodestate.Booted,
 		},
 		"service mode": {
-			node: inventory.Node{NodeSettings: inventory.NodeSettings{Service: true}}, status: &status{Stage: boot.StageBootRequest, Message: boot.MessageService, Time: reviewed.Add(99 * ago)},
+			node: inventory.Node{NodeSettings: inventory.NodeSettings{Service: true}}, status: &status{Stage: inventory.StageRequest, Message: nodestate.MessageService, Time: reviewed.Add(99 * ago)},
 			state: nodestate.Service,
 		},
 	} {
@@ -238,7 +238,7 @@ func TestProblemsAreGrouped(t *testing.T) {
 		id := inventory.ID(i + 1)
 		tx.Put(&inventory.Node{ID: id, Name: fmt.Sprintf("node%03d", i)})
 		tx.Put(&inventory.Status{
-			Node: id, Stage: boot.StageDownload, Failed: true, Time: reviewed,
+			Node: id, Stage: plan.StageDownload, Failed: true, Time: reviewed,
 			Message:  fmt.Sprintf("\x1b[2Jneeds 271 MiB, has %d free\u202e\r\xff", i),
 			Problems: []string{"postscript: line 3: exit 1", "postscript: line 5: exit 1"},
 		})

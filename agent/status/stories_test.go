@@ -13,9 +13,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/diagnosis"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
@@ -147,12 +147,12 @@ func (s *story) play(word string) {
 	case word == "late-lpower": // sent two minutes ago, when the old system was up
 		report = inventory.Status{Up: true, UpSince: reviewed.Add(-time.Hour), SwitchedOn: s.at.Add(-2 * time.Minute)}
 	case word == "local":
-		report.Stage, report.Message = boot.StageBootRequest, boot.MessageLocalBoot
+		report.Stage, report.Message = inventory.StageRequest, inventory.MessageLocalBoot
 	case strings.HasPrefix(word, "install."):
 		report.Version = versionID(s.packs)
 	}
 	n, _ := s.View().Node("node001")
-	if word == boot.StageSuccess && s.format >= inventory.PreviousFormat {
+	if word == plan.StageSuccess && s.format >= inventory.PreviousFormat {
 		report.FinishedBoots = s.View().FinishedBoots(n.ID) + 1
 	}
 	c := inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: report}}}
@@ -342,7 +342,7 @@ func TestLongBoot(t *testing.T) {
 	if len(boots) != 1 || len(boots[0].Stages) > 20 || boots[0].Last() != inventory.StageUp {
 		t.Fatalf("boots: %+v", boots)
 	}
-	for stage, minutes := range map[string]time.Duration{boot.StageDownload: 70, boot.StageSuccess: 69, inventory.StageUp: 68} {
+	for stage, minutes := range map[string]time.Duration{plan.StageDownload: 70, plan.StageSuccess: 69, inventory.StageUp: 68} {
 		if at, _ := boots[0].At(stage); !at.Equal(reviewed.Add(-minutes * time.Minute)) {
 			t.Errorf("%s at %s", stage, at)
 		}

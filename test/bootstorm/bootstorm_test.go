@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -56,7 +56,7 @@ func TestBootStorm(t *testing.T) {
 		boots.Add(1)
 		storm.Go(func() error {
 			defer boots.Done()
-			err := m.install(booting, boot.StageSuccess)
+			err := m.install(booting, plan.StageSuccess)
 			m.boots++
 			return err
 		})

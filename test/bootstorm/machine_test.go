@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/test/lab"
 )
 
@@ -80,11 +80,11 @@ func (m *machine) loadKernel(ctx context.Context) (err error) {
 }
 
 // report sends a report of the installer. The end of an installation is reported to two heads.
-func (m *machine) report(ctx context.Context, r boot.Report) error {
+func (m *machine) report(ctx context.Context, r plan.Report) error {
 	m.reports++
 	r.Run, r.Number, r.Version = m.run, m.reports, m.version
 	heads := 1
-	if r.Stage == boot.StageSuccess {
+	if r.Stage == plan.StageSuccess {
 		heads = 2
 	}
 	if err := m.Report(ctx, r, heads); err != nil {
@@ -94,7 +94,7 @@ func (m *machine) report(ctx context.Context, r boot.Report) error {
 }
 
 var stages = []string{
-	boot.StageRequest, boot.StagePreScript, boot.StagePartScript, boot.StageDownload, boot.StageUnpack, boot.StageSetNet, boot.StagePostScript, boot.StageSuccess,
+	plan.StageRequest, plan.StagePreScript, plan.StagePartScript, plan.StageDownload, plan.StageUnpack, plan.StageSetNet, plan.StagePostScript, plan.StageSuccess,
 }
 
 // install boots the machine, and installs the image until the start of the last stage.
@@ -103,10 +103,10 @@ func (m *machine) install(ctx context.Context, last string) error {
 		return fmt.Errorf("%s: %w", m.name, err)
 	}
 	for _, stage := range stages {
-		if err := m.report(ctx, boot.Report{Stage: stage}); err != nil || stage == last {
+		if err := m.report(ctx, plan.Report{Stage: stage}); err != nil || stage == last {
 			return err
 		}
-		if stage == boot.StageDownload {
+		if stage == plan.StageDownload {
 			if err := m.download(ctx, 100); err != nil {
 				return err
 			}
@@ -120,7 +120,7 @@ func (m *machine) install(ctx context.Context, last string) error {
 func (m *machine) download(ctx context.Context, end float64) error {
 	speed := 5 + 10*rand.Float64() // in percent per second
 	for percent := 0.0; percent < end; percent += 2 * speed {
-		if err := m.report(ctx, boot.Report{Stage: boot.StageDownload, Percent: percent}); err != nil {
+		if err := m.report(ctx, plan.Report{Stage: plan.StageDownload, Percent: percent}); err != nil {
 			return err
 		}
 		pause(ctx, 2*time.Second)
@@ -137,12 +137,12 @@ func pause(ctx context.Context, d time.Duration) {
 }
 
 func failInPartscript(ctx context.Context, m *machine) error {
-	if err := m.install(ctx, boot.StagePartScript); err != nil {
+	if err := m.install(ctx, plan.StagePartScript); err != nil {
 		return err
 	}
 	m.fault.knownAfter(0)
 	message := fmt.Sprintf("mkfs.ext4: /dev/disk/by-id/nvme-eui.%016x does not exist\nthe partscript failed: exit status 1", rand.Uint64())
-	return m.report(ctx, boot.Report{Stage: boot.StagePartScript, Failed: true, Message: message})
+	return m.report(ctx, plan.Report{Stage: plan.StagePartScript, Failed: true, Message: message})
 }
 
 // repeatDHCP repeats the requests of the firmware, because TFTP is blocked.
@@ -160,7 +160,7 @@ func repeatDHCP(ctx context.Context, m *machine) error {
 }
 
 func stopInDownload(ctx context.Context, m *machine) error {
-	if err := m.install(ctx, boot.StageDownload); err != nil {
+	if err := m.install(ctx, plan.StageDownload); err != nil {
 		return err
 	}
 	err := m.download(ctx, 10+20*rand.Float64())
@@ -189,7 +189,7 @@ func rebootRepeatedly(ctx context.Context, m *machine) error {
 		if m.boots == 2 {
 			m.fault.knownAfter(0)
 		}
-		if err := m.install(ctx, boot.StageSuccess); err != nil && ctx.Err() == nil {
+		if err := m.install(ctx, plan.StageSuccess); err != nil && ctx.Err() == nil {
 			return err
 		}
 		m.boots++

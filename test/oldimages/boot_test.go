@@ -69,7 +69,7 @@ func TestVersionsOfReleasesBoot(t *testing.T) {
 			upgrade(t, s, test.commit == "e94f7f4")
 			setGroup(test.after)
 			luna("file", "add", "/etc/proof", "content=written at boot") // the first two releases knew no files
-			if shown := luna("node", "show", node, "-o", "json"); !strings.Contains(shown, fmt.Sprintf(`"initrd": %q`, test.initrd)) {
+			if shown := luna("node", "show", node, "-o", "json"); !strings.Contains(shown, fmt.Sprintf(`"kind": %q`, test.initrd)) {
 				t.Errorf("the node does not load the initrd %q:\n%s", test.initrd, shown)
 			}
 			config := test.machine

@@ -39,7 +39,7 @@ type bmcSetup struct {
 // Result has the settings that the BMC has confirmed, also after an error.
 type Result struct {
 	Login bool // the BMC has the user and the password of the plan
-	VLAN  *int // see [plan.ReportOf].BMCVLAN
+	VLAN  *int // see [plan.Report].BMCVLAN
 }
 
 // Setup configures the BMC as far as possible, with the programs of the system in the directory root, or of this system for "".

@@ -133,9 +133,9 @@ func (m *modelMachine) boot(steps, heard int) {
 	if !ok {
 		return
 	}
-	request := boot.Report{Stage: boot.StageBootRequest}
+	request := plan.Report{Stage: inventory.StageRequest}
 	if w.View().BootsLocally(n) {
-		request.Message = boot.MessageLocalBoot
+		request.Message = inventory.MessageLocalBoot
 	}
 	w.store(w.recordOf(n, request))
 	g, _ := w.View().GroupByID(n.Group)

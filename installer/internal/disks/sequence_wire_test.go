@@ -38,12 +38,12 @@ func (w *world) startHandler() {
 		Tracker: http.NotFoundHandler(),
 		Logger:  slog.New(slog.DiscardHandler),
 		Now:     func() time.Time { return w.now },
-		Report:  func(n *inventory.Node, r boot.Report) { w.accepted = append(w.accepted, w.recordOf(n, r)) },
+		Report:  func(n *inventory.Node, r plan.Report) { w.accepted = append(w.accepted, w.recordOf(n, r)) },
 	})
 }
 
-func (w *world) recordOf(n *inventory.Node, r boot.Report) report {
-	s := nodestate.OfReport(w.View(), n, plan.ReportOf[inventory.BMCLogin](r))
+func (w *world) recordOf(n *inventory.Node, r plan.Report) report {
+	s := nodestate.OfReport(w.View(), n, r)
 	s.Time = w.now
 	return report{Name: n.Name, Status: s}
 }

@@ -1,10 +1,11 @@
 // Package plan defines what heads and the installer of a node send to each other: the install plan, the reports and their
-// stages. The package imports no other package of Luna, so the installer needs neither the boot server nor the inventory.
+// stages. So the installer needs neither the boot server nor the inventory.
 package plan
 
 import (
 	"encoding/json"
 	"net/netip"
+	"strconv"
 	"strings"
 )
 
@@ -13,10 +14,7 @@ const Version = 1
 
 // Plan contains everything that luna-install needs to install a node. The node fetches the plan from a head with its
 // boot token. Heads answer no installer that is older than the format of the cluster, so a field of a new format is never ignored.
-type Plan Of[Artifact, Interface, BMC, Identity]
-
-// Of has the fields of Plan. The parameters let package boot declare the same plan with its own public types.
-type Of[Artifact, Interface, BMC, Identity any] struct {
+type Plan struct {
 	Version      int         `json:"version"`
 	Node         string      `json:"node"`
 	Hostname     string      `json:"hostname"` // with the domain, if the group has one
@@ -142,6 +140,17 @@ type BMC struct {
 // Login returns the user and the password that the BMC gets.
 func (p BMC) Login() BMCLogin {
 	return BMCLogin{User: p.User, Password: p.Password}
+}
+
+// VLANArgument returns the argument of "ipmitool lan set CHANNEL vlan id", or "" if the VLAN stays.
+func (p BMC) VLANArgument() string {
+	switch {
+	case p.VLAN != nil && *p.VLAN != 0:
+		return strconv.Itoa(*p.VLAN)
+	case p.VLAN != nil || p.FormerVLAN != 0:
+		return "off"
+	}
+	return ""
 }
 
 // BMCLogin is a user of a BMC and the password of this user.

@@ -4,10 +4,7 @@ import "github.com/clustervision/luna/internal/install/problem"
 
 // Report is a progress report of the installer. A node sends it to any live head at the start of each stage,
 // and every few seconds during the download.
-type Report ReportOf[BMCLogin]
-
-// ReportOf has the fields of Report. The parameter has the same purpose as the parameters of [Of].
-type ReportOf[BMCLogin any] struct {
+type Report struct {
 	Stage   string  `json:"stage"`             // "install.download", ..., as in Luna 1.2
 	Percent float64 `json:"percent,omitempty"` // 0..100 of the download
 	Version string  `json:"version,omitempty"` // image version that is being installed

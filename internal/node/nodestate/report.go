@@ -6,7 +6,7 @@ import (
 )
 
 // OfReport returns the record for a report from the present machine of a node, without the time and the head.
-func OfReport(inv *inventory.Inventory, n *inventory.Node, r plan.ReportOf[inventory.BMCLogin]) inventory.Status {
+func OfReport(inv *inventory.Inventory, n *inventory.Node, r plan.Report) inventory.Status {
 	s := inventory.Status{
 		Node: n.ID, Stage: r.Stage, Version: r.Version, Failed: r.Failed, Message: r.Message,
 		Run: r.Run, Number: r.Number, Problems: r.Problems, FinishedBoots: r.FinishedBoots, CompleteInitrd: r.CompleteInitrd,

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -24,7 +24,7 @@ func TestBootNetworks(t *testing.T) {
 		network inventory.ID
 		nodes   int
 		stage   string
-	}{{11, 1, ""}, {12, 2, boot.StageBootRequest}, {13, 2, ""}, {13, 0, ""}, {13, 2, boot.StageRequest}, {12, 2, boot.StageRequest}} {
+	}{{11, 1, ""}, {12, 2, inventory.StageRequest}, {13, 2, ""}, {13, 0, ""}, {13, 2, plan.StageRequest}, {12, 2, plan.StageRequest}} {
 		group := inventory.ID(20 + i)
 		tx.Put(&inventory.Group{ID: group, Name: fmt.Sprintf("g%d", i), Interfaces: []inventory.Interface{{ID: 1, Name: inventory.BootIF, Network4: g.network}}})
 		for n := range g.nodes {

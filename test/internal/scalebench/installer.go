@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 	"github.com/clustervision/luna/test/site"
@@ -28,9 +29,9 @@ func newInstaller(h *site.Head, inv *inventory.Inventory, n *inventory.Node) ins
 }
 
 // install fetches the plan, and reports the end of the installation.
-func (i installer) install(ctx context.Context, last boot.Report) error {
+func (i installer) install(ctx context.Context, last plan.Report) error {
 	last.Number = 2
-	if err := i.report(ctx, boot.Report{Stage: boot.StageRequest, Version: last.Version, Run: last.Run, Number: 1}); err != nil {
+	if err := i.report(ctx, plan.Report{Stage: plan.StageRequest, Version: last.Version, Run: last.Run, Number: 1}); err != nil {
 		return err
 	}
 	fetch := func() error { return i.send(ctx, http.MethodGet, "/plan", nil) }
@@ -40,7 +41,7 @@ func (i installer) install(ctx context.Context, last boot.Report) error {
 	return i.report(ctx, last)
 }
 
-func (i installer) report(ctx context.Context, r boot.Report) error {
+func (i installer) report(ctx context.Context, r plan.Report) error {
 	body, err := json.Marshal(r)
 	if err != nil {
 		return err

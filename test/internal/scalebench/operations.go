@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -153,7 +153,7 @@ func (c *cluster) do(ctx context.Context, command string) error {
 	case "":
 		return nil
 	case "report":
-		return c.reporter.report(ctx, boot.Report{Stage: "job." + number})
+		return c.reporter.report(ctx, plan.Report{Stage: "job." + number})
 	case "why":
 		return c.run(ctx, commandLine{command, 1}) // the node has never booted
 	case "restart":

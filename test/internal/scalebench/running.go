@@ -13,7 +13,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
@@ -122,7 +121,7 @@ func (c *cluster) install(ctx context.Context, f fleet) error {
 	if err != nil {
 		return err
 	}
-	return c.boot(ctx, inv, f.good, boot.Report{Stage: boot.StageSuccess, Hardware: &server})
+	return c.boot(ctx, inv, f.good, plan.Report{Stage: plan.StageSuccess, Hardware: &server})
 }
 
 // use changes the settings after the boots, and lets the bad nodes fail.
@@ -148,11 +147,11 @@ func (c *cluster) use(ctx context.Context, f fleet) error {
 // fail lets nodes fail: one half with a common cause, and the other half with a cause that has a finding for each node.
 func (c *cluster) fail(ctx context.Context, inv *inventory.Inventory, nodes []*inventory.Node) error {
 	half := len(nodes) / 2
-	script := boot.Report{Stage: plan.StagePostScript, Failed: true, Message: "exit status 1"}
+	script := plan.Report{Stage: plan.StagePostScript, Failed: true, Message: "exit status 1"}
 	if err := c.boot(ctx, inv, nodes[:half], script); err != nil {
 		return err
 	}
-	disks := boot.Report{Stage: plan.StageCheckDisks, Failed: true}
+	disks := plan.Report{Stage: plan.StageCheckDisks, Failed: true}
 	disks.Message = released.DisksRefused + "the kept /data is ext4" + released.ToPermit + "luna node reinstall NODE --erase-kept=/data"
 	if err := c.boot(ctx, inv, nodes[half:], disks); err != nil {
 		return err
@@ -217,7 +216,7 @@ func (c *cluster) addNodes(ctx context.Context) error {
 }
 
 // boot sends the requests of installers that end with the given report.
-func (c *cluster) boot(ctx context.Context, inv *inventory.Inventory, nodes []*inventory.Node, last boot.Report) error {
+func (c *cluster) boot(ctx context.Context, inv *inventory.Inventory, nodes []*inventory.Node, last plan.Report) error {
 	image, _ := inv.OSImage("compute")
 	version, _ := inv.BootVersion(image.ID)
 	last.Version = version.ID
