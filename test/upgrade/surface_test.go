@@ -91,27 +91,32 @@ func readFile(t *testing.T, parts ...string) string {
 	return string(b)
 }
 
-// commands returns the commands and flags, which include the keys of agent.yaml. A hidden flag counts only if the manual of the
-// last release names it.
+// commands returns the commands and flags, which include the keys of agent.yaml. Aliases and hidden ones count only if the manual
+// of the last release has their spellings.
 func commands(t *testing.T, source string) (names []string) {
 	files := release.Overlay(t, source, map[string]string{"cmd/luna/zz_commands.go": readFile(t, "testdata", "commands.go")})
-	manual := manualWords(t, release.Source(t, release.Newest().Commit))
+	manual := spellingsInManual(t)
+	isUndocumented := func(spelling string) bool { return !manual[spelling] }
 	for line := range strings.Lines(release.Run(t, source, "go", "run", "-trimpath", "-overlay", files, "./cmd/luna")) {
-		name, hiddenWord, isHidden := strings.Cut(strings.TrimSpace(line), "\t")
-		if !isHidden || manual[hiddenWord] {
-			names = append(names, name)
+		fields := strings.Split(strings.TrimSpace(line), "\t")
+		if !slices.ContainsFunc(fields[1:], isUndocumented) {
+			names = append(names, fields[0])
 		}
 	}
 	return names
 }
 
-// manualWords returns the words and options in the pages of the manual.
-func manualWords(t *testing.T, source string) map[string]bool {
-	words := map[string]bool{}
+// spellingsInManual returns the words and the pairs of words in the manual of the last release.
+func spellingsInManual(t *testing.T) map[string]bool {
+	source := release.Source(t, release.Newest().Commit)
+	spellings := map[string]bool{}
+	previous := ""
 	for word := range strings.FieldsSeq(release.Run(t, source, "grep", "-rhoE", "--include=*.md", `[[:alnum:]_-]+`, "docs")) {
-		words[word] = true
+		spellings[word] = true
+		spellings[previous+" "+word] = true
+		previous = word
 	}
-	return words
+	return spellings
 }
 
 func routes(t *testing.T, source string) []string {
