@@ -104,6 +104,8 @@ func TestNoLockout(t *testing.T) {
 	c.contains(c.shell(h, 1, sync), "root keeps the key "+fingerprint(".ssh/id_rsa"))
 
 	c.shell(h, 0, "luna node sync node001 --allow-lockout")
+	guarded, _ := c.ansible("localhost", "-m", "clustervision.luna.luna_sync", "-a", "nodes=node002").CombinedOutput()
+	c.contains(string(guarded), "root keeps the key")
 	c.run(c.ansible("localhost", "-m", "clustervision.luna.luna_sync", "-a", "nodes=node002 allow_lockout=true"))
 	c.contains(c.shell(h, 1, sync), "node[001-002]: missed: root cannot log in")
 }

@@ -83,7 +83,7 @@ Result = Dict[str, Any]
 def sync(client: Client, params: Dict[str, Any], dry_run: bool) -> List[Result]:
     """Return the results of the nodes, sorted by name."""
     request = dict(dry_run=dry_run, port=params["port"], parallel=params["parallel"], timeout=params["node_timeout"] * 10**9)
-    request["allow_lockout"] = True
+    request["allow_lockout"] = params["allow_lockout"]
     events = client.job(url("/v1/nodes/%s/sync", ",".join(params["nodes"])), request)
     return sorted((e["sync"] for e in events if "sync" in e), key=lambda r: r["node"])
 
