@@ -72,7 +72,7 @@ type Version struct {
 	State        string    `json:"state" enum:"replicating,ready,boots,withdrawn" doc:"replicating: not enough heads have a copy; ready: enough heads have a copy; boots: ready, and used for the next boot of nodes without a pin; withdrawn: only nodes with a pin boot the version"`
 	Heads        []string  `json:"heads" doc:"heads with a verified copy"`
 	SHA256       string    `json:"sha256" doc:"SHA-256 of the archive with the root file system"`
-	OldInitrd    bool      `json:"old_initrd,omitempty" doc:"the initrd is from an earlier release of Luna, or was copied from the image directory: build the osimage again"`
+	OldInitrd    bool      `json:"old_initrd,omitempty" doc:"the initrd was copied from the image directory, or built by the first release of Luna 2"`
 	PinnedGroups string    `json:"pinned_groups,omitempty" doc:"hostlist of the groups whose field version has this ID"`
 	PinnedNodes  string    `json:"pinned_nodes,omitempty" doc:"hostlist of the nodes whose field version has this ID"`
 	Running      string    `json:"running,omitempty" doc:"hostlist of the nodes of the osimage that install or run the version"`

@@ -75,7 +75,7 @@ func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []plan.Inter
 	bonded := boot.Network4+boot.Network6 == 0 // the bond of the boot interface has the network
 	for _, i := range g.Interfaces {
 		link := i.Resolve(i.Name)
-		// Earlier releases stored any text as parent and as value of an option, and their installers write the text into scripts.
+		// Earlier releases stored any text as parent and as value of an option, and the installer writes the text into scripts.
 		if i.Name == inventory.BMC || link.Parent != "" && inventory.CheckName("interface", link.Parent) != nil {
 			continue
 		}

@@ -136,7 +136,7 @@ func (t Table) Find(name string) (*Port, error) {
 		return nil, fmt.Errorf("the switch has several such ports: %s (number %d) and %s (number %d)", found[0].Name, found[0].Number, found[1].Name, found[1].Number)
 	case len(found) > 0:
 		return found[0], nil
-	case example == "" || t.Empty == nil: // older heads list only the ports with addresses
+	case example == "":
 		return nil, nil
 	}
 	return nil, fmt.Errorf("the switch shows no such port: its ports have names such as %s", example)

@@ -63,7 +63,7 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 			}
 		}
 		if d.Netboot = netbootOf(inv, n); d.Netboot != "" {
-			d.Service, d.LocalBoot = true, false // older clients skip such a node, too
+			d.Service, d.LocalBoot = true, false
 		}
 		all[i] = d
 	}

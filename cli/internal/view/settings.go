@@ -133,7 +133,7 @@ func OSImageSettings(o api.OSImage) *Table {
 		t.Add("Nodes boot", fmt.Sprintf("%s, built %s, %s", v.ID, shortTime(v.Created), size(v.Size)))
 		t.Add("Build comment", v.Comment)
 		if v.OldInitrd {
-			t.Add("Initrd", "from an earlier release, or copied: luna osimage build "+o.Name)
+			t.Add("Initrd", "copied from the image directory, or from an early release")
 		}
 	}
 	for _, v := range o.Versions {

@@ -132,7 +132,7 @@ func Limit(all []Problem, n int) []Problem {
 	return append(all[:n:n], New(More, strconv.Itoa(more), fmt.Sprintf("and %d more", more)))
 }
 
-// Split returns the two lists in which reports and statuses have their problems. Older releases read only the texts.
+// Split returns the two lists in which reports and statuses have their problems.
 func Split(all []Problem) (texts []string, topics []Topic) {
 	for _, p := range all {
 		texts = append(texts, p.Text)

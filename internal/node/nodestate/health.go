@@ -68,7 +68,7 @@ func (h Health) isOld(key, text string) bool {
 // SetupProblems returns the problems that make the present boot unhealthy, for Health. The list is not for people.
 //
 // Each problem has two entries. The first is a key, which depends only on the topic, so it remains in the intersection with a list
-// in other words. The second is the line of Incomplete, which the luna of release 2.0.0 looks for.
+// in other words. The second is the line of Incomplete, for the message.
 func SetupProblems(s NodeState) (entries []string) {
 	var topics []problem.Topic
 	for _, line := range lines(s.Topics) {

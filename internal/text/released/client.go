@@ -9,11 +9,11 @@ import (
 // The sentences in this file are recognized by clients, or by a head that asks another head. Released clients recognize them too, so
 // the code that sends such a sentence takes it from here.
 const (
-	// NoRedfish begins the error of a power operation that needs Redfish. The heads send it since 0b8a2b7.
+	// NoRedfish begins the error of a power operation that needs Redfish.
 	NoRedfish = "the BMC has no Redfish service"
-	// NoNetbootFile is a part of the notice about a netboot entry whose files no head has. The heads send it since 2.1.0.
+	// NoNetbootFile is a part of the notice about a netboot entry whose files no head has.
 	NoNetbootFile = "cannot start, because no head has"
-	// ImageRollback begins the command that takes a version away from a whole osimage. The heads send it since 0b8a2b7.
+	// ImageRollback begins the command that takes a version away from a whole osimage.
 	ImageRollback = "luna osimage rollback "
 	// SlurmPrefix begins Luna's part of the reason of a node in Slurm, and SlurmResumed is this part after a RESUME. Slurm stores
 	// both since 2.0.0.
