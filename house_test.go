@@ -60,7 +60,7 @@ var mayImport = map[string][]string{
 	"agent/switches":            {"agent/mesh", "api", "discovery", "inventory"},
 	"agent/web":                 {"api", "inventory", "pki"},
 	"agent/observe":             {"agent/mesh", "api", "boot", "internal/node/boothistory", "inventory"},
-	"agent/metrics":             {"agent/mesh", "agent/observe", "agent/status", "api", "boot", "inventory"},
+	"agent/metrics":             {"internal/install/plan", "agent/mesh", "agent/observe", "agent/status", "api", "boot", "inventory"},
 	"agent/nodes":               {"agent/config", "agent/identity", "agent/images", "agent/mesh", "agent/metrics", "agent/observe", "agent/power", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "fsm", "internal/node/hardware", "internal/install/plan", "internal/node/nodeconfig", "internal/node/nodestate", "inventory", "netguard"},
 	"diagnosis":                 {"internal/settings/present", "internal/settings/erasure", "internal/node/canary", "api", "boot", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/install/plan", "internal/node/nodeconfig", "internal/node/nodestate", "internal/node/reach", "internal/node/reserved", "internal/node/topology", "inventory"},
 	"internal/node/reach":       {"boot", "internal/node/boothistory", "internal/node/nodestate", "internal/settings/render", "inventory"},
