@@ -85,6 +85,7 @@ func TestBootStorm(t *testing.T) {
 // newSite starts three heads, and creates an osimage with a version and an osimage without a version.
 func newSite(ctx context.Context, t *testing.T) *site.Site {
 	l := labtest.New(t, "storm")
+	must(t, site.StubInstaller(l))
 	s := sitetest.Mesh(ctx, t, l, sitetest.Bin(t), 3)
 	must(t, s.Settle(ctx))
 	_, err := s.ServeDHCP(ctx)

@@ -86,6 +86,7 @@ type studio struct {
 // newStudio starts three heads with a network and a packed osimage. No kernel starts, so the image has only filler.
 func newStudio(t *testing.T) *studio {
 	l := labtest.New(t, "pictures")
+	must(t, site.StubInstaller(l))
 	s := &studio{T: t, site: sitetest.Mesh(t.Context(), t, l, sitetest.Bin(t), 3)}
 	must(t, s.site.Settle(t.Context()))
 	_, err := s.site.ServeDHCP(t.Context())

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/test/lab"
 )
 
@@ -144,8 +145,20 @@ func (h *Head) Launch() (err error) {
 }
 
 func (h *Head) agentCommand(settings []string) []string {
-	return slices.Concat(h.Around, []string{h.program(), "agent"}, settings)
+	command := slices.Concat(h.Around, []string{h.program(), "agent"}, settings)
+	if _, err := os.Stat(stubOf(h.site.Lab)); err == nil {
+		command = append(command, "--installer", stubOf(h.site.Lab))
+	}
+	return command
 }
+
+// StubInstaller lets the heads of a lab append a few bytes to initrds in place of the installer. It is for simulated nodes, which run
+// their installer from a directory, if the size of their initrd matters. Call it before the heads start.
+func StubInstaller(l *lab.Lab) error {
+	return os.WriteFile(stubOf(l), []byte(plan.InstallerMark), 0o755)
+}
+
+func stubOf(l *lab.Lab) string { return filepath.Join(l.Dir(), "stub-installer") }
 
 func (h *Head) program() string { return filepath.Join(cmp.Or(h.Bin, h.site.Bin), "luna") }
 

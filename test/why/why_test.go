@@ -106,6 +106,7 @@ func TestWhy(t *testing.T) {
 // newCluster creates the heads and the objects. Before the network has a DHCP range, luna why must name this cause.
 func newCluster(t *testing.T, name string) *cluster {
 	l := labtest.New(t, name)
+	must(t, site.StubInstaller(l))
 	s := sitetest.Mesh(t.Context(), t, l, sitetest.Bin(t), 3)
 	must(t, s.Settle(t.Context()))
 	c := &cluster{s, l.Dir()}

@@ -61,6 +61,9 @@ func compareIn(ctx context.Context, network netip.Prefix, o options, seed uint64
 		}
 		err = os.RemoveAll(dir)
 	}()
+	if err := site.StubInstaller(l); err != nil { // the size of the generated initrd includes the installer
+		return r, err
+	}
 	c, err := newCluster(ctx, l, network, o, seed)
 	if err != nil {
 		return r, err
