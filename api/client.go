@@ -474,6 +474,11 @@ func (c *Client) ExportObject(ctx context.Context, object, name string) (invento
 	return fetchDocument(ctx, c, url.Values{"object": {object}, "name": {name}}.Encode())
 }
 
+// ExportObjectJSON is like ExportObject, but keeps the fields that only a newer head knows.
+func (c *Client) ExportObjectJSON(ctx context.Context, object, name string) (json.RawMessage, error) {
+	return fetch[json.RawMessage](ctx, c, "GET", "/v1/document?"+url.Values{"object": {object}, "name": {name}}.Encode(), nil)
+}
+
 // Apply applies a document. The document is raw JSON, so that the head can refuse unknown fields.
 func (c *Client) Apply(ctx context.Context, document json.RawMessage, mode inventory.Mode) (Written, error) {
 	return fetch[Written](ctx, c, "POST", "/v1/document?mode="+string(mode), document)

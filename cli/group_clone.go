@@ -24,18 +24,17 @@ change also copies the group's files, including secrets and templates. Otherwise
 command names the files that it leaves out.`,
 		Example: "  luna group clone compute gpu\n  luna group clone compute trial --files osimage=other",
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			d, err := s.ExportObject(ctx, "group", s.name)
+			group, err := groupFields(ctx, s)
 			if err != nil {
 				return err
 			}
-			group := d.Groups[s.name]
-			if s.given("osimage") && osimage != group.Value.OSImage {
-				group.Value.OSImage = osimage
-				group = group.Drop("version") // a pin belongs to the former osimage
+			if s.given("osimage") && osimage != group["osimage"] {
+				group["osimage"] = osimage
+				delete(group, "version") // a pin belongs to the former osimage
 			}
-			d.Groups = inventory.Objects[inventory.GroupSpec]{to: group}
+			d := map[string]any{"luna": inventory.DocumentVersion, "groups": map[string]any{to: group}}
 			if withFiles {
-				if d.Files, err = copiesOfFiles(ctx, s, to); err != nil {
+				if d["files"], err = copiesOfFiles(ctx, s, to); err != nil {
 					return err
 				}
 			}
@@ -57,6 +56,17 @@ command names the files that it leaves out.`,
 	syntax12.Modern(c, "files", "osimage")
 	required(c, "to")
 	return optionsAsKeys(secondArgument(c, "to"), "osimage")
+}
+
+// groupFields returns the fields of the group that the command names, also those that only a newer head knows.
+func groupFields(ctx context.Context, s *session) (map[string]any, error) {
+	export, err := s.ExportObjectJSON(ctx, "group", s.name)
+	if err != nil {
+		return nil, err
+	}
+	var d struct{ Groups map[string]map[string]any }
+	err = json.Unmarshal(export, &d)
+	return d.Groups[s.name], err
 }
 
 // groupFiles lists the files of the group that the command names.
