@@ -404,7 +404,7 @@ func (h *testHead) Pack(ctx context.Context, by inventory.Asker, image string, r
 		return failing
 	}
 	a := inventory.Artifact{SHA256: strings.Repeat("ab", 32), Size: 12 << 20, Descriptor: []byte(`{}`)}
-	v := inventory.ImageVersion{ID: "0123456789abcdef", Created: created, KernVer: "6.1.0-9-amd64", Root: a, Kernel: a, Initrd: a, SmallInitrd: a, TokenInInitrd: true, UnpackedSize: 40 << 20}
+	v := inventory.ImageVersion{ID: "0123456789abcdef", Created: created, KernVer: "6.1.0-9-amd64", Root: a, Kernel: a, Initrd: a, SmallInitrd: a, TokenInInitrd: true, Compression: inventory.CompressionGzip, UnpackedSize: 40 << 20}
 	if _, err := h.Propose(ctx, by, inventory.PublishVersion{OSImage: image, Version: v, Head: "h1"}); err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ has built that version, the command publishes nothing without --force.`,
 				return err
 			}
 			if r.CopyBoot {
-				s.warn("the initrd is copied from the image directory: nodes can install only if the initrd contains the installer of Luna")
+				s.warn("the initrd is copied from the image directory: nodes can install only if the initrd starts the installer of Luna")
 			}
 			p := view.NewProgress(s.cmd.ErrOrStderr(), "build "+s.name)
 			version, err := s.within(0).Pack(ctx, s.name, r, test.follow(p))

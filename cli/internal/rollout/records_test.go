@@ -13,13 +13,16 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// redeploy runs a rollout on a site whose heads have no records of earlier rollouts.
+// redeploy runs a rollout on a site whose heads remember the earlier rollouts.
 func redeploy(ctx context.Context, s *site, selection string, o Options, progress func(string)) (Report, error) {
-	selected, err := s.Deployments(ctx, selection, false, inventory.Aim{})
-	if err != nil {
-		return Report{}, err
+	if s.records == nil {
+		all, err := s.Deployments(ctx, "all", false, inventory.Aim{})
+		if err != nil {
+			return Report{}, err
+		}
+		s.records = withOwnRecords(s, all)
 	}
-	return Run(ctx, withOwnRecords(s, selected), selection, o, progress)
+	return Run(ctx, s.records, selection, o, progress)
 }
 
 // ownRecords is a Cluster that keeps the results of canaries in memory.

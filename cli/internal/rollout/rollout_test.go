@@ -40,6 +40,7 @@ type site struct {
 	restarts []string          // "MINUTE NODE METHOD"
 	begin    time.Time
 	outage   [2]time.Duration // of the heads, after begin
+	records  *ownRecords
 }
 
 func newSite(nodes int) *site {
@@ -231,7 +232,7 @@ var scenarios = []scenario{
 	{"only pings", fault("sshd"), "0 n1 reset", "failed (not back within 15m0s: installed, but the SSH server does not answer)" + atCanary},
 	{"failed check", func(s *site, o *Options) { s.faults["new"], o.Check = "check", "gpu" }, "0 n1 reset", "failed (not back within 15m0s: the check has failed: no GPU)" + atCanary},
 	{"the installer repeats a step", fault("network"), "0 n1 reset, 1 n2 reset, 1 n3 reset, 2 n4 reset", allDone},
-	{"firewalls", func(s *site, _ *Options) { s.machines[0].noPings, s.machines[1].noSSH = true, true }, "0 n1 reset, 1 n2 reset, 1 n3 reset, 2 n4 reset", allDone},
+	{"firewalls", func(s *site, _ *Options) { s.machines[0].noPings, s.machines[1].noSSH = true, true }, "0 n1 reset, 1 n3 reset, 1 n4 reset, 2 n2 reset", allDone},
 	{"kexec with fallbacks", func(s *site, o *Options) {
 		o.Kexec, o.Batch, s.machines[1].hangsAfterKexec, s.machines[2].noLogin = true, 0, true, true
 	}, "0 n1 kexec, 1 n2 kexec, 1 n3 reset, 1 n4 kexec, 6 n2 reset", allDone},
@@ -244,7 +245,7 @@ var scenarios = []scenario{
 	{"a boot that has not begun, without a BMC", func(s *site, o *Options) {
 		m := s.machines[0]
 		o.Batch, m.BMC, m.State.State, m.State.Stage = 0, false, nodestate.Booting, ""
-	}, "15 n1 reboot, 16 n2 reset, 16 n3 reset, 16 n4 reset", allDone},
+	}, "0 n2 reset, 1 n3 reset, 1 n4 reset, 17 n1 reboot", allDone},
 	{"many missed canaries", func(s *site, _ *Options) {
 		s.machines = newSite(maxMissed + 1).machines
 		for _, m := range s.machines {
@@ -292,7 +293,7 @@ var scenarios = []scenario{
 	{"force", func(s *site, o *Options) {
 		o.Force, o.Kexec, o.Canaries, o.Batch = true, true, 0, 0
 		s.machines[0].off, s.machines[1].LocalBoot, s.machines[2].Refusal, s.machines[3].State.Version = true, true, "no version", "new"
-	}, "0 n1 on, 0 n2 reboot, 0 n4 kexec", "redeployed redeployed missed redeployed"},
+	}, "0 n2 reboot, 0 n4 kexec, 1 n1 on", "redeployed redeployed missed redeployed"},
 	{"force without a new version needs no rollback", func(s *site, o *Options) {
 		s.want("old")
 		o.Force, o.Timeout, s.machines[0].dead = true, time.Minute, true
@@ -323,7 +324,7 @@ var scenarios = []scenario{
 	}, "0 n2 reset, 1 n3 reset, 1 n4 reset", "current redeployed redeployed redeployed"},
 	{"a node installs an old version", func(s *site, o *Options) {
 		o.Batch, s.machines[3].booted, s.machines[3].version = 0, time.Now(), "old"
-	}, "1 n1 reset, 2 n2 reset, 2 n3 reset, 2 n4 reset", allDone},
+	}, "0 n1 reset, 1 n2 reset, 1 n3 reset, 1 n4 reset", allDone},
 	{"an outage makes no node late", func(s *site, o *Options) {
 		o.Timeout, o.Batch, s.outage = time.Minute, 0, [2]time.Duration{10 * time.Second, 70 * time.Second}
 		s.machines = s.machines[:1]

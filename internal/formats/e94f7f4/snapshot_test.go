@@ -55,7 +55,7 @@ func TestRestoreKeepsEveryValue(t *testing.T) {
 	}
 	for path, want := range map[string]string{
 		"cluster": `"dns":false`, "networks/cluster": `"gateway":"10.30.255.254"`, "networks/ipmi": `"gateway":null`,
-		"osimages/compute": `"keep_identity":true`, "nodes/n01/script/boot": "luna.token=",
+		"osimages/compute": `"keep_identity":true`, "nodes/n01/script/boot": "/initrd/",
 	} {
 		if got := ask(t, h, "GET", "/v1/"+path, "", 200); !bytes.Contains(got, []byte(want)) {
 			t.Errorf("%s lacks %s: %s", path, want, got)

@@ -19,10 +19,10 @@ func archiveWithout(t *testing.T, missing string) []byte {
 	var archive bytes.Buffer
 	var err error
 	w := cpio.NewWriter(&archive)
-	for _, name := range []string{"etc", "usr", "usr/bin"} {
+	for _, name := range []string{"etc"} {
 		err = errors.Join(err, w.WriteHeader(&cpio.Header{Name: name, Mode: cpio.TypeDir | 0o755}))
 	}
-	for _, name := range []string{"init", "etc/initrd-release", "usr/bin/luna-install"} {
+	for _, name := range []string{"init", "etc/initrd-release"} {
 		if name != missing {
 			err = errors.Join(err, w.WriteHeader(&cpio.Header{Name: name, Mode: cpio.TypeReg | 0o755}))
 		}
@@ -51,7 +51,7 @@ func finish(t *testing.T, result []byte, compressor string) ([]byte, error) {
 }
 
 func TestInitrdWithoutRequiredFile(t *testing.T) {
-	for _, missing := range []string{"", "init", "etc/initrd-release", "usr/bin/luna-install"} {
+	for _, missing := range []string{"", "init", "etc/initrd-release"} {
 		_, err := finish(t, archiveWithout(t, missing), noCompressor)
 		if (err == nil) != (missing == "") || err != nil && !strings.Contains(err.Error(), "without /"+missing+",") {
 			t.Errorf("without %q: %v", missing, err)
