@@ -380,7 +380,7 @@ func TestRepetitionAfterInterruption(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
 		defer cancel()
 		s.check(ctx, t, defaults, "0 n1 reset, 1 n2 reset, 1 n3 reset", "redeployed restarted restarted pending; interrupted")
-		s.check(t.Context(), t, defaults, "0 n1 reset, 1 n2 reset, 1 n3 reset, 2 n4 reset", "current redeployed current redeployed") // n3 returns during the wait for n2
+		s.check(t.Context(), t, defaults, "0 n1 reset, 1 n2 reset, 1 n3 reset, 2 n4 reset", "current redeployed redeployed redeployed") // takes the open turns over
 	})
 }
 
@@ -404,6 +404,7 @@ func TestRepetitionBreaksNoFurtherNode(t *testing.T) {
 
 // A canary with these faults answers pings, so the canary has the state up.
 func TestRepetitionPassesNoFailedCanary(t *testing.T) {
+	const advice = "; luna osimage rollback compute --to old; luna node redeploy n2"
 	for _, tt := range []struct{ fault, check, reason string }{
 		{"check", "gpu", "the check has failed: no GPU"},
 		{"sshd", "", "installed, but the SSH server does not answer"},
@@ -416,10 +417,10 @@ func TestRepetitionPassesNoFailedCanary(t *testing.T) {
 			}
 			for range 2 {
 				s.check(t.Context(), t, o, "0 n2 reset",
-					"pending failed (not restarted, because it has its target version: "+tt.reason+") pending; the current node n2 has failed")
+					"pending failed (not restarted, because it has its target version: "+tt.reason+") pending; the current node n2 has failed"+advice)
 			}
 			if o.Force = true; tt.check != "" {
-				s.check(t.Context(), t, o, "0 n2 reset, 45 n2 reset", "pending failed (not back within 15m0s: "+tt.reason+") pending; the canary n2 has failed")
+				s.check(t.Context(), t, o, "0 n2 reset, 15 n2 reset", "pending failed (not back within 15m0s: "+tt.reason+") pending; the canary n2 has failed"+advice)
 			}
 		})
 	}
