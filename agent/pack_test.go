@@ -13,6 +13,7 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -66,6 +67,24 @@ func (a administrator) packsQuietly(options string) {
 	a.Helper()
 	if out := a.luna(packCompute + options); strings.Contains(out, "derive from") {
 		a.Errorf("the pack warns of its tree:\n%s", out)
+	}
+}
+
+func TestHeadWithoutInstaller(t *testing.T) {
+	t.Parallel()
+	s := newPackSite(t)
+	h1, installer := s.on(0), s.heads[0].Config.Installer
+	noError(t, os.WriteFile(installer+".new", []byte("the installer of release 2.2.0"), 0o755))
+	noError(t, os.Rename(installer+".new", installer))
+	const problem = "is not the luna-install of this release"
+	for _, command := range []string{"status --check", packCompute} {
+		if out, status := h1.try(command); status == 0 || !strings.Contains(strings.Join(strings.Fields(out), " "), problem) {
+			t.Errorf("luna %s ends with %d:\n%s", command, status, out)
+		}
+	}
+	noError(t, os.WriteFile(installer, []byte(plan.InstallerMark), 0o755))
+	if out, _ := h1.try("status"); strings.Contains(out, "installer") {
+		t.Errorf("after the repair:\n%s", out)
 	}
 }
 

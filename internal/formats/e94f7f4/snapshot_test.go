@@ -20,6 +20,7 @@ import (
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/internal/formats/backup"
 	"github.com/clustervision/luna/internal/formats/e94f7f4"
+	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -65,6 +66,24 @@ func TestRestoreKeepsEveryValue(t *testing.T) {
 		if w, err := h.Apply(t.Context(), export, inventory.ModePrune); err != nil || w.Entry != 0 {
 			t.Errorf("an export changes the restored cluster: %+v, %v", w, err)
 		}
+	}
+}
+
+func TestBuiltImageUnpacks(t *testing.T) {
+	t.Parallel()
+	h := restored(t)
+	o, _ := h.View().OSImage("compute")
+	v, _ := h.View().BootVersion(o.ID)
+	packed, err := os.ReadFile(filepath.Join(h.Config.DataDir, "artifacts", v.Root.SHA256))
+	must(t, err)
+	tree, options := t.TempDir(), artifact.UnpackOptions{Unprivileged: true}
+	summary, err := artifact.Unpack(t.Context(), bytes.NewReader(packed), tree, options)
+	must(t, err)
+	if _, err := os.Stat(filepath.Join(tree, "boot", "vmlinuz-"+v.KernVer)); err != nil || summary.SHA256 != v.Root.SHA256 {
+		t.Errorf("unpacked %+v: %v", summary, err)
+	}
+	if _, err := artifact.Unpack(t.Context(), bytes.NewReader(packed[:len(packed)-1]), t.TempDir(), options); err == nil {
+		t.Error("a truncated trailer is accepted")
 	}
 }
 
