@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -80,6 +81,12 @@ func TestHeadWithoutInstaller(t *testing.T) {
 	for _, command := range []string{"status --check", packCompute} {
 		if out, status := h1.try(command); status == 0 || !strings.Contains(strings.Join(strings.Fields(out), " "), problem) {
 			t.Errorf("luna %s ends with %d:\n%s", command, status, out)
+		}
+	}
+	const lastInstaller = "no other available head has an installer for " + runtime.GOARCH
+	for head, want := range map[string]bool{"h1": false, "h2": true} {
+		if out, _ := h1.try("cluster safe " + head); strings.Contains(out, lastInstaller) != want {
+			t.Errorf("luna cluster safe %s:\n%s", head, out)
 		}
 	}
 	noError(t, os.WriteFile(installer, []byte(plan.InstallerMark), 0o755))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/plan"
 	setups "github.com/clustervision/luna/internal/settings/render"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -18,7 +19,7 @@ import (
 const unmarkedFormat = 11
 
 // errOldInstaller has status 401, after which an installer restarts its machine.
-var errOldInstaller = errors.New("the installer is from an earlier release of Luna: reset the node, or wait until it restarts in ten minutes")
+var errOldInstaller = errors.New(released.OldInstaller + ": reset the node, or wait until it restarts in ten minutes")
 
 // plan answers with the install plan of a node.
 func (h *Handler) plan(w http.ResponseWriter, r *http.Request) {

@@ -58,8 +58,8 @@ func (all *Installers) find(arch string) (*installer, error) {
 		err = checkInstaller(path, arch)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("no usable installer: %w. The package luna has installers for amd64 and arm64. "+
-			"To build one from the source of this release: CGO_ENABLED=0 GOARCH=%s go build -o %s ./cmd/luna-install", err, cmp.Or(arch, runtime.GOARCH), path)
+		return nil, fmt.Errorf("no usable installer: %w. Install the package luna, which has installers for amd64 and arm64, "+
+			"or build one from the source of this release: CGO_ENABLED=0 GOARCH=%s go build -o %s ./cmd/luna-install", err, cmp.Or(arch, runtime.GOARCH), path)
 	}
 	if all.byPath == nil {
 		all.byPath = map[string]*installer{}

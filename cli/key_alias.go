@@ -53,7 +53,7 @@ func (ch *fieldChanges) resolveAddresses(ctx context.Context, s *session) error 
 	interfaces, _ := ch.fields["interfaces"].(map[string]map[string]string)
 	for _, alias := range slices.Sorted(maps.Keys(interfaces)) {
 		name, isAlias := addressAliases[alias]
-		if !isAlias {
+		if !isAlias && keyHint(ch.object, alias) == "" {
 			continue
 		}
 		existing, err := interfaceNames(ctx, s.Client, "group", "")
@@ -62,6 +62,9 @@ func (ch *fieldChanges) resolveAddresses(ctx context.Context, s *session) error 
 		}
 		if slices.Contains(existing, alias) {
 			continue
+		}
+		if !isAlias {
+			return unknownKey(ch.object, alias)
 		}
 		if interfaces[name] != nil {
 			return usagef("%s is another name for %s: give only one of them", alias, name)

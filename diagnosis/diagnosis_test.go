@@ -404,7 +404,7 @@ func TestEachRuleHasItsOwnHeading(t *testing.T) {
 }
 
 // testedApart lists the rules with a test of their own, here or in agent/status.
-var testedApart = []string{"failed-redeployment", "failed-change", "disks-without-tools", "other-architecture", "image-not-replicated", "not-promoted", "address-retired", "earlier-machine", "exchanged-machines", "slow-download", "booting", "network-silent", "disk-skipped", "restarts-from-disk"}
+var testedApart = []string{"failed-redeployment", "failed-change", "disks-without-tools", "other-architecture", "old-installer", "image-not-replicated", "not-promoted", "address-retired", "earlier-machine", "exchanged-machines", "slow-download", "booting", "network-silent", "disk-skipped", "restarts-from-disk"}
 
 func writeFinding(b *strings.Builder, f api.Finding) {
 	fmt.Fprintf(b, "== %s (%s) %v %v\n%s\n%s\n", f.Rule, f.State, f.Nodes, f.Machines, f.Problem, f.Cause)

@@ -1,14 +1,26 @@
 package diagnosis
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
+
+func TestOldInstaller(t *testing.T) {
+	c := newCluster(t)
+	status := inventory.Status{Stage: plan.StageRequest, Failed: true, Message: "no head has a plan: " + released.OldInstaller + ": reset the node"}
+	c.do(t, time.Hour, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: status}}})
+	f := ruleFor(t, "old-installer", c.explain(nodestate.NodeState{State: nodestate.Failed}))
+	if got := fmt.Sprint(f.Remedies); !strings.Contains(got, "start the installer of this release") || strings.Contains(got, "rollback") {
+		t.Errorf("the remedies are %s", got)
+	}
+}
 
 func TestOtherArchitecture(t *testing.T) {
 	c := newCluster(t)

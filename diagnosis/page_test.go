@@ -39,7 +39,7 @@ the boot erases.
 		{"Netboot entries", netbootRules},
 		{"Settings that stop each boot", settingRules},
 		{"Power failures", outageRules},
-		{"Images for another architecture", installerRules},
+		{"Installers and architectures", installerRules},
 		{"Secure Boot", secureBootRules},
 		{"Disk layouts", diskRules},
 		{"Messages of the operating system", startRules},

@@ -5826,7 +5826,7 @@ components:
           description: nodes boot this version in place of a newer one that has failed, so the heads keep it
           type: boolean
         old_initrd:
-          description: "the initrd is from an earlier release of Luna, or was copied from the image directory: build the osimage again"
+          description: the initrd was copied from the image directory, or built by the first release of Luna 2
           type: boolean
         outdated:
           description: hostlist of the running nodes whose target version is a different one

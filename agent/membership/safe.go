@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
@@ -28,7 +29,7 @@ func (h *Manager) Safe(ctx context.Context, name string) (api.Safety, error) {
 	answers := m.AskAll(ctx)
 	available := func(other string) bool { return m.Serves(other) && mesh.Connected(other, answers) }
 	s.Reasons = append(s.Reasons, slices.Concat(votesWithout(m.Votes(), name, false, answers), lagging(name, answers),
-		imagesOnlyOn(m.View(), head, available), h.networksOnlyOn(head, answers), settingsWith(m.View(), head, false))...)
+		imagesOnlyOn(m.View(), head, available), installersOnlyOn(head, answers, available), h.networksOnlyOn(head, answers), settingsWith(m.View(), head, false))...)
 	status, answered := answers[name]
 	switch {
 	case !answered:
@@ -113,6 +114,25 @@ func lagging(name string, answers map[string]api.HeadStatus) []string {
 	for _, other := range slices.Sorted(maps.Keys(answers)) {
 		if lag := newest - answers[other].AppliedIndex; other != name && lag > maxLag {
 			list = append(list, fmt.Sprintf("head '%s' is still catching up: %s behind", other, plural.Count(int(lag), "change", "changes")))
+		}
+	}
+	return list
+}
+
+// installersOnlyOn describes the architectures for which a head has an installer, and every other available head lacks one.
+func installersOnlyOn(h *inventory.Head, answers map[string]api.HeadStatus, available func(head string) bool) (list []string) {
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(answers)), func(other string) bool { return other == h.Name || !available(other) })
+	lacking := map[string][]string{} // by architecture
+	for _, name := range append(others, h.Name) {
+		for _, w := range answers[name].Findings {
+			if w.Code == finding.InstallerMissing {
+				lacking[w.Subjects["arch"]] = append(lacking[w.Subjects["arch"]], name)
+			}
+		}
+	}
+	for _, arch := range slices.Sorted(maps.Keys(lacking)) {
+		if !h.Witness && slices.Equal(lacking[arch], others) {
+			list = append(list, fmt.Sprintf("no other available head has an installer for %s: see luna status", arch))
 		}
 	}
 	return list

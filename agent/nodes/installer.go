@@ -1,6 +1,9 @@
 package nodes
 
 import (
+	"cmp"
+	"runtime"
+
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
@@ -10,13 +13,13 @@ import (
 func installerWarnings(files *boot.Files, inv *inventory.Inventory) (list []finding.Warning) {
 	checked := map[string]bool{}
 	for v := range inv.Versions() {
-		arch := files.Architecture(v)
+		arch := cmp.Or(files.Architecture(v), runtime.GOARCH)
 		if checked[arch] {
 			continue
 		}
 		checked[arch] = true
 		if err := files.Installers.Check(arch); err != nil {
-			list = append(list, finding.New("installer-missing", "nodes cannot boot from this head, which has "+err.Error(), finding.Subjects{"arch": arch}))
+			list = append(list, finding.New(finding.InstallerMissing, "nodes cannot boot from this head, which has "+err.Error(), finding.Subjects{"arch": arch}))
 		}
 	}
 	return list

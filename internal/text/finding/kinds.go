@@ -10,6 +10,9 @@ type Kind struct {
 	isOfHead bool // the subject head is the head that reports the problem
 }
 
+// InstallerMissing is the code of a head that lacks the installer for the architecture in the subject arch.
+const InstallerMissing = "installer-missing"
+
 var kinds = map[string]*Kind{}
 
 func define(k Kind) *Kind {

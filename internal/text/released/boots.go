@@ -21,6 +21,7 @@ const (
 	ForeignData   = "a netboot entry may have written to the disks, and the partscript could erase its data"
 	KernelRefused = "GRUB refuses the kernel"
 	InitrdRefused = "GRUB cannot start the kernel with its initrd"
+	OldInstaller  = "the installer is from an earlier release of Luna"
 	CannotBoot    = "cannot boot yet" // on the console, after the name of the node
 	Architecture  = "the machine has the architecture"
 
