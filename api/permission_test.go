@@ -141,6 +141,7 @@ func (*fullHead) ReadIndex(context.Context) (uint64, error)              { retur
 func (*fullHead) Metrics(context.Context) ([]byte, error)                { return nil, nil }
 func (*fullHead) Lines(context.Context, string) []string                 { return []string{secret} }
 func (*fullHead) ConsoleOutput(string) (ConsoleOutput, error)            { return ConsoleOutput{}, nil }
+
 func (*fullHead) DHCPConfig(bool) (Exported, error) {
 	return Exported{Notices: []string{secret}}, nil
 }

@@ -96,7 +96,7 @@ func TestInvalidInput(t *testing.T) {
 		{"osimage add -n two -p {tree}/. -k 9.9.9", 255, "Available kernels are '[6.1.0]', not '9.9.9'"},
 		{"osimage change compute -k 6.1.0 -p {empty}", 2, "only one of these options can be given"},
 		{"osimage pack nosuch", 255, "Object 'nosuch' of type 'osimage' does not exist"},
-		{"osimage pack compute", 1, "is for ppc64le"},
+		{"osimage pack compute", 1, "GOARCH=ppc64le"},
 		{"osimage delete compute", 1, "[group/compute]"},
 
 		{"group show nosuch", 255, "Object 'nosuch' of type 'group' does not exist"},

@@ -25,6 +25,7 @@ type torrentSite struct {
 
 func newTorrentSite(ctx context.Context, t *testing.T, name string) torrentSite {
 	s := torrentSite{Site: newSite(t, name, 0)}
+	must(t, site.StubInstaller(s.Lab)) // the tests count the bytes on the boot interface
 	var err error
 	s.head, err = s.Add(ctx, "h1", netip.MustParseAddr("10.30.255.254"))
 	must(t, err)

@@ -118,16 +118,12 @@ func userReadsSecretFiles(t *testing.T, c *cluster) {
 	c.steal(t, n.Host, nodeURL(c), "node004", mac(4))
 }
 
-// userHasOldToken: a user has the kernel command line of an old boot.
+// userHasOldToken: a user has the token of an old boot, although the kernel command line does not show it.
 func userHasOldToken(t *testing.T, c *cluster) {
-	var tokens []string
-	for _, found := range tokenInScript.FindAllStringSubmatch(c.cmdline, -1) {
-		tokens = append(tokens, found[1])
+	if last := c.lastBoot; last.Token == "" || strings.Contains(last.CommandLine, "token") {
+		t.Fatalf("the token %q must be only in the initrd, and the command line is %q", last.Token, last.CommandLine)
 	}
-	if len(tokens) == 0 {
-		t.Fatalf("there is no token in %q", c.cmdline)
-	}
-	c.whileBooting(t, func() { c.steal(t, c.victim.Host, nodeURL(c), "node001", mac(1), tokens...) })
+	c.whileBooting(t, func() { c.steal(t, c.victim.Host, nodeURL(c), "node001", mac(1), c.lastBoot.Token) })
 }
 
 // takeName: an attacker asks a head to assign the name of a node to a different machine.

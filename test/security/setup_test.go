@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -43,10 +44,10 @@ const (
 type cluster struct {
 	*site.Site
 	first    *site.Head
-	victim   *lab.Node // node001, which has booted; attackers have a shell on the node
-	booting  *lab.Node // node002, which boots during the attacks
-	artifact string    // SHA-256 of the image
-	cmdline  string    // kernel command line of the last boot of victim
+	victim   *lab.Node  // node001, which has booted; attackers have a shell on the node
+	booting  *lab.Node  // node002, which boots during the attacks
+	artifact string     // SHA-256 of the image
+	lastBoot lab.Booted // of victim
 	boots    int
 }
 
@@ -109,7 +110,7 @@ func newCluster(t *testing.T) *cluster {
 	must(t, err)
 	c.booting, err = l.Node(ctx, lab.NodeConfig{Name: "node002", MAC: mac(2)})
 	must(t, err)
-	c.cmdline, err = c.boot(t, c.victim)
+	c.lastBoot, err = c.boot(t, c.victim)
 	must(t, err)
 	return c
 }
@@ -118,25 +119,25 @@ func mac(i int) net.HardwareAddr { return net.HardwareAddr{0x52, 0x54, 0, 0, 0, 
 
 // boot boots a simulated node, waits until the inventory has the status install.success, and returns the kernel command
 // line.
-func (c *cluster) boot(t *testing.T, n *lab.Node) (cmdline string, err error) {
+func (c *cluster) boot(t *testing.T, n *lab.Node) (lab.Booted, error) {
 	ctx, began := labtest.Context(t, time.Minute), time.Now()
 	booted, err := n.Boot(ctx)
 	if err != nil {
-		return "", err
+		return booted, err
 	}
 	c.boots++
 	root := filepath.Join(c.Lab.Dir(), fmt.Sprintf("%s-root%d", n.Name(), c.boots))
 	if err := os.Mkdir(root, 0o755); err != nil {
-		return "", err
+		return booted, err
 	}
 	p, err := n.Install(booted, filepath.Join(c.Bin, "luna-install"), root, "--once")
 	if err == nil {
 		err = p.Wait(ctx)
 	}
 	if err != nil {
-		return "", err
+		return booted, err
 	}
-	return booted.CommandLine, site.Until(ctx, 10*time.Second, "the success of "+n.Name()+" is known", func() error {
+	return booted, site.Until(ctx, 10*time.Second, "the success of "+n.Name()+" is known", func() error {
 		var known site.NodeStatus
 		if err := c.first.JSON(ctx, &known, "node", "show", n.Name()); err != nil {
 			return err
@@ -232,7 +233,7 @@ func (c *cluster) steal(t *testing.T, from *lab.Host, base, node string, hw net.
 	}
 	slices.Sort(tokens)
 	for _, token := range append(slices.Compact(tokens), "") {
-		bearer := []string{"-H", "Authorization: Bearer " + token}
+		bearer := []string{"-H", "Authorization: Bearer " + token, "-A", plan.InstallerMark}
 		for _, url := range []string{base + "/plan?node=" + node, base + "/luna?step=install&node=" + node} {
 			leaks(t, url+" with a token", curl(t, from, url, bearer...))
 		}
