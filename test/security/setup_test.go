@@ -117,8 +117,7 @@ func newCluster(t *testing.T) *cluster {
 
 func mac(i int) net.HardwareAddr { return net.HardwareAddr{0x52, 0x54, 0, 0, 0, byte(i)} }
 
-// boot boots a simulated node, waits until the inventory has the status install.success, and returns the kernel command
-// line.
+// boot boots a simulated node, and waits until the inventory has the status install.success.
 func (c *cluster) boot(t *testing.T, n *lab.Node) (lab.Booted, error) {
 	ctx, began := labtest.Context(t, time.Minute), time.Now()
 	booted, err := n.Boot(ctx)
