@@ -100,11 +100,11 @@ func (all *Files) installer(v *inventory.ImageVersion) (_ *os.File, size int64, 
 	if err != nil {
 		return nil, 0, err
 	}
-	f, err := program.open(v.Compression)
+	f, err := program.open(v.Compression, all.Installers.Dir)
 	if err != nil {
 		return nil, 0, err
 	}
-	size, _ = f.Seek(0, io.SeekEnd) // cannot fail in memory
+	size, _ = f.Seek(0, io.SeekEnd) // cannot fail for a regular file
 	return f, size, nil
 }
 

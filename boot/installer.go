@@ -23,9 +23,11 @@ import (
 type Installers struct {
 	// Path is the installer for the architecture of the head. Those for others are beside it, with a suffix such as -arm64.
 	Path string
+	// Dir holds the compressed installers, in files without names.
+	Dir string
 
 	mu     sync.Mutex
-	byPath map[string]*installer
+	byArch map[string]*installer
 }
 
 // installer is a checked program.
@@ -34,7 +36,7 @@ type installer struct {
 	info fs.FileInfo
 
 	mu       sync.Mutex
-	archives map[string]*os.File // by compression; in memory, so a full disk stops no boot
+	archives map[string]*os.File // by compression
 }
 
 // Check returns an error if the head has no usable installer for an architecture. "" means the architecture of the head.
@@ -44,16 +46,16 @@ func (all *Installers) Check(arch string) error {
 }
 
 func (all *Installers) find(arch string) (*installer, error) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if known := all.byArch[arch]; known != nil && known.isCurrent() {
+		return known, nil
+	}
 	path := all.Path
 	if own := imagecheck.ArchitectureOf(path); arch != "" && own != "" && own != arch {
 		path += "-" + arch
 	}
 	info, err := os.Stat(path)
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if known := all.byPath[path]; err == nil && known != nil && known.isFile(info) {
-		return known, nil
-	}
 	if err == nil {
 		err = checkInstaller(path, arch)
 	}
@@ -61,15 +63,16 @@ func (all *Installers) find(arch string) (*installer, error) {
 		return nil, fmt.Errorf("no usable installer: %w. Install the package luna, which has installers for amd64 and arm64, "+
 			"or build one from the source of this release: CGO_ENABLED=0 GOARCH=%s go build -o %s ./cmd/luna-install", err, cmp.Or(arch, runtime.GOARCH), path)
 	}
-	if all.byPath == nil {
-		all.byPath = map[string]*installer{}
+	if all.byArch == nil {
+		all.byArch = map[string]*installer{}
 	}
-	all.byPath[path] = &installer{path: path, info: info, archives: map[string]*os.File{}}
-	return all.byPath[path], nil
+	all.byArch[arch] = &installer{path: path, info: info, archives: map[string]*os.File{}}
+	return all.byArch[arch], nil
 }
 
-func (i *installer) isFile(info fs.FileInfo) bool {
-	return os.SameFile(i.info, info) && i.info.ModTime().Equal(info.ModTime())
+func (i *installer) isCurrent() bool {
+	info, err := os.Stat(i.path)
+	return err == nil && os.SameFile(i.info, info) && i.info.ModTime().Equal(info.ModTime())
 }
 
 // checkInstaller returns an error if a program would not start in an initrd, or would get no plan.
@@ -92,11 +95,11 @@ func checkInstaller(path, arch string) error {
 }
 
 // open returns the program as an archive for an initrd. The first call compresses it, which takes a second or two.
-func (i *installer) open(compression string) (*os.File, error) {
+func (i *installer) open(compression, dir string) (*os.File, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if i.archives[compression] == nil {
-		archive, err := i.compress(compression)
+		archive, err := i.compress(compression, dir)
 		if err != nil {
 			return nil, fmt.Errorf("compress the installer: %w", err)
 		}
@@ -106,19 +109,26 @@ func (i *installer) open(compression string) (*os.File, error) {
 	return os.Open(fmt.Sprint("/proc/self/fd/", i.archives[compression].Fd()))
 }
 
-func (i *installer) compress(compression string) (*os.File, error) {
+// compress prefers a file in dir, because sendfile is faster with the large pages of a file system. A full disk must stop no boot.
+func (i *installer) compress(compression, dir string) (*os.File, error) {
 	content, err := smallinitrd.InstallerArchive(i.path, compression == inventory.CompressionZstd)
 	if err != nil {
 		return nil, err
 	}
-	fd, err := unix.MemfdCreate("luna-install", unix.MFD_CLOEXEC)
+	if archive, err := unnamedFile(dir, content); err == nil {
+		return archive, nil
+	}
+	return unnamedFile("/dev/shm", content)
+}
+
+func unnamedFile(dir string, content []byte) (*os.File, error) {
+	f, err := os.OpenFile(dir, os.O_RDWR|unix.O_TMPFILE, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	archive := os.NewFile(uintptr(fd), "luna-install")
-	if _, err := archive.Write(content); err != nil {
-		archive.Close()
+	if _, err := f.Write(content); err != nil {
+		f.Close()
 		return nil, err
 	}
-	return archive, nil
+	return f, nil
 }

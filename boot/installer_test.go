@@ -142,6 +142,18 @@ func TestReplacedInstaller(t *testing.T) {
 	}
 }
 
+func TestInstallerLeavesNoFileAndNeedsNoDisk(t *testing.T) {
+	dir := t.TempDir()
+	for _, dir := range []string{dir, filepath.Join(dir, "cannot be written")} {
+		s := newServer(t)
+		s.Files.Installers.Dir = dir
+		installerAfter(t, read(t, s.ask("GET", "/boot/"+versionA+"/initrd/"+ticketOf(macOne), fromNode1, "", "")), "the initrd")
+	}
+	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
+		t.Errorf("the directory has %v, %v", files, err)
+	}
+}
+
 func TestWhichInstallerGetsAPlan(t *testing.T) {
 	const unmarked, next = "Go-http-client/1.1", "luna-install (format 99)"
 	previous, older := []string{"base", "mac"}, []string{"base"}

@@ -48,7 +48,7 @@ func New(m *mesh.Mesh, checker *checks.Checker) (*Images, error) {
 		return nil, err
 	}
 	i := &Images{mesh: m, checker: checker, store: store}
-	i.Files = &boot.Files{Path: i.Path, Installers: &boot.Installers{Path: m.Config.Installer}, Logger: m.Log}
+	i.Files = &boot.Files{Path: i.Path, Installers: &boot.Installers{Path: m.Config.Installer, Dir: m.Config.DataDir}, Logger: m.Log}
 	i.swarm, err = swarm.New(swarm.Config{
 		Listen: m.Config.Bind, PortMin: m.Config.SwarmPortMin, PortMax: m.Config.SwarmPortMax,
 		MaxPeers: 64, Logger: m.Log, Authorization: i.authorization, IsMachine: mesh.IsMachine(m.View),
