@@ -164,10 +164,13 @@ func (m *Members) MissingVoters() string {
 		return fmt.Sprintf("the %d heads have not elected a leader yet: try again in a few seconds", len(v.All))
 	case !v.NoMajority():
 		return text + "; the others are electing a leader: try again in a few seconds"
-	case 2*(len(v.All)-len(away)) > len(v.All):
-		return text + "; known nodes can still boot; free some space there, or repair the disk"
+	case !isTooOld(m.view().Format()):
+		text += "; known nodes can still boot"
 	}
-	return text + "; known nodes can still boot; if heads have new addresses, run `luna head connect ADDRESS...`; if these heads are lost for good, see `luna cluster recover --help`"
+	if 2*(len(v.All)-len(away)) > len(v.All) {
+		return text + "; free some space there, or repair the disk"
+	}
+	return text + "; if heads have new addresses, run `luna head connect ADDRESS...`; if these heads are lost for good, see `luna cluster recover --help`"
 }
 
 // timeOfDay formats a time without the date if the date is today.
