@@ -84,9 +84,14 @@ func checkInstaller(path, arch string) error {
 	if has := imagecheck.ArchitectureOf(path); arch != "" && has != "" && has != arch {
 		return fmt.Errorf("%s is a program for %s", path, has)
 	}
-	f, err := elf.NewFile(bytes.NewReader(program))
-	if err == nil && slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
-		return fmt.Errorf("%s is dynamically linked, and an initrd has no libraries for it", path)
+	if bytes.HasPrefix(program, []byte(elf.ELFMAG)) {
+		f, err := elf.NewFile(bytes.NewReader(program))
+		if err != nil || slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Off+p.Filesz > uint64(len(program)) }) {
+			return fmt.Errorf("%s is incomplete", path)
+		}
+		if slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
+			return fmt.Errorf("%s is dynamically linked, and an initrd has no libraries for it", path)
+		}
 	}
 	if plan.InstallerFormat(program) < inventory.FormatVersion {
 		return fmt.Errorf("%s is not the luna-install of this release", path)

@@ -104,6 +104,8 @@ func TestUnusableInstaller(t *testing.T) {
 	for want, program := range map[string][]byte{
 		"no such file":                  nil,
 		"is dynamically linked":         programFor(elf.EM_AARCH64, elf.Prog64{Type: uint32(elf.PT_INTERP)}),
+		"is incomplete":                 programFor(elf.EM_AARCH64, elf.Prog64{Type: uint32(elf.PT_LOAD), Filesz: 4096}),
+		"is incomplete.":                programFor(elf.EM_AARCH64, elf.Prog64{})[:100],
 		"is a program for amd64":        programFor(elf.EM_X86_64),
 		"luna-install of this release.": bytes.TrimSuffix(programFor(elf.EM_AARCH64), []byte(plan.InstallerMark)),
 	} {
