@@ -89,6 +89,9 @@ func TestHeadWithoutInstaller(t *testing.T) {
 			t.Errorf("luna cluster safe %s:\n%s", head, out)
 		}
 	}
+	if out, status := h1.try("head drain h2"); status == 0 || !strings.Contains(strings.Join(strings.Fields(out), " "), lastInstaller) {
+		t.Errorf("luna head drain h2 ends with %d:\n%s", status, out)
+	}
 	noError(t, os.WriteFile(installer, []byte(plan.InstallerMark), 0o755))
 	if out, _ := h1.try("status"); strings.Contains(out, "installer") {
 		t.Errorf("after the repair:\n%s", out)

@@ -74,6 +74,9 @@ func (h *Manager) Drain(ctx context.Context, by inventory.Asker, name string, r 
 	if !head.Witness && !h.othersServe(ctx, name) {
 		return inventory.Errorf(inventory.KindRefused, "head", name, "no other head can take over from '%s': first start another head, or undrain one", name)
 	}
+	if reasons := h.installersOnlyOn(head, h.mesh.AskAll(ctx)); reasons != nil {
+		return inventory.Errorf(inventory.KindRefused, "head", name, "nodes need head '%s', because %s", name, reasons[0])
+	}
 	if err := h.setDrained(ctx, by, name, true); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ func (h *Manager) Safe(ctx context.Context, name string) (api.Safety, error) {
 	answers := m.AskAll(ctx)
 	available := func(other string) bool { return m.Serves(other) && mesh.Connected(other, answers) }
 	s.Reasons = append(s.Reasons, slices.Concat(votesWithout(m.Votes(), name, false, answers), lagging(name, answers),
-		imagesOnlyOn(m.View(), head, available), installersOnlyOn(head, answers, available), h.networksOnlyOn(head, answers), settingsWith(m.View(), head, false))...)
+		imagesOnlyOn(m.View(), head, available), h.installersOnlyOn(head, answers), h.networksOnlyOn(head, answers), settingsWith(m.View(), head, false))...)
 	status, answered := answers[name]
 	switch {
 	case !answered:
@@ -120,10 +120,12 @@ func lagging(name string, answers map[string]api.HeadStatus) []string {
 }
 
 // installersOnlyOn describes the architectures for which a head has an installer, and every other available head lacks one.
-func installersOnlyOn(h *inventory.Head, answers map[string]api.HeadStatus, available func(head string) bool) (list []string) {
-	others := slices.DeleteFunc(slices.Sorted(maps.Keys(answers)), func(other string) bool { return other == h.Name || !available(other) })
+func (h *Manager) installersOnlyOn(head *inventory.Head, answers map[string]api.HeadStatus) (list []string) {
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(answers)), func(other string) bool {
+		return other == head.Name || !h.mesh.Serves(other) || !mesh.Connected(other, answers)
+	})
 	lacking := map[string][]string{} // by architecture
-	for _, name := range append(others, h.Name) {
+	for _, name := range append(others, head.Name) {
 		for _, w := range answers[name].Findings {
 			if w.Code == finding.InstallerMissing {
 				lacking[w.Subjects["arch"]] = append(lacking[w.Subjects["arch"]], name)
@@ -131,7 +133,7 @@ func installersOnlyOn(h *inventory.Head, answers map[string]api.HeadStatus, avai
 		}
 	}
 	for _, arch := range slices.Sorted(maps.Keys(lacking)) {
-		if !h.Witness && slices.Equal(lacking[arch], others) {
+		if !head.Witness && slices.Equal(lacking[arch], others) {
 			list = append(list, fmt.Sprintf("no other available head has an installer for %s: see luna status", arch))
 		}
 	}
