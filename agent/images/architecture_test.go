@@ -2,6 +2,7 @@ package images
 
 import (
 	"debug/elf"
+	"encoding/binary"
 	"os"
 	"strings"
 	"testing"
@@ -12,7 +13,10 @@ import (
 )
 
 func programFor(machine elf.Machine) string {
-	return elf.ELFMAG + strings.Repeat("\x01", 14) + string([]byte{byte(machine), 0})
+	header := elf.Header64{Machine: uint16(machine), Version: 1}
+	copy(header.Ident[:], elf.ELFMAG+"\x02\x01\x01")
+	program, _ := binary.Append(nil, binary.LittleEndian, header)
+	return string(program)
 }
 
 func TestPackOtherArchitecture(t *testing.T) {
