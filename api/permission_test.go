@@ -146,19 +146,23 @@ func (*fullHead) DHCPConfig(bool) (Exported, error) {
 	return Exported{Notices: []string{secret}}, nil
 }
 
-func (*fullHead) BriefStates(context.Context, []string) []nodestate.NodeState      { return nil }
-func (*fullHead) HeadLog(context.Context, *inventory.Head) (HeadLog, error)        { return HeadLog{}, nil }
+func (*fullHead) BriefStates(context.Context, []string) []nodestate.NodeState { return nil }
+func (*fullHead) HeadLog(context.Context, *inventory.Head) (HeadLog, error)   { return HeadLog{}, nil }
+
 func (*fullHead) NodePorts(context.Context, string) ([]NodePort, error)            { return nil, nil }
 func (*fullHead) Deployments(*inventory.Inventory, []*inventory.Node) []Deployment { return nil }
 func (*fullHead) AddStandings(*inventory.Inventory, []Deployment, bool)            {}
 func (*fullHead) Busy(*inventory.Inventory, []*inventory.Node) []string            { return nil }
 func (*fullHead) Kexec(*inventory.Node) (Kexec, error)                             { return Kexec{}, nil }
+
 func (*fullHead) BMCFacts(context.Context, []*inventory.Node) map[string]inventory.BMCFacts {
 	return nil
 }
+
 func (*fullHead) Packages(context.Context, string, string) (ImagePackages, error) {
 	return ImagePackages{}, nil
 }
+
 func (*fullHead) DiffVersions(context.Context, string, string, string, bool) (VersionDiff, error) {
 	return VersionDiff{}, nil
 }
