@@ -129,7 +129,7 @@ docs: ## build the manual as a searchable site that needs no server; installs Mk
 	@echo 'Open $(SITE)/index.html in a browser.'
 
 # The packages without the lab. Only the first use lists them.
-UNIT = $(eval UNIT := $(shell $(GO) list ./... | grep -v /luna/test; $(GO) list ./test/internal/{release,results}))$(UNIT)
+UNIT = $(eval UNIT := $(shell $(GO) list ./... | grep -v /luna/test; $(GO) list ./test/source ./test/internal/{release,results}))$(UNIT)
 # The tests of the lab that `make test` runs. The suites have all others.
 MAIN_JOB = '^Test(BootWhileAHeadFails|SecureBootOnRAID|UpgradeToThisSource|RollingUpgrade)$$'
 # golangci-lint includes go vet.
@@ -156,7 +156,7 @@ test: ## install the missing packages, run the unit tests, and boot and upgrade 
 test-steps: build-native
 	@# The packages that take longest start first, so that both cores have work until the end.
 	@echo 'unit tests' && { \
-		$(TEST) -json $(KEEP_LINKED) -p 6 ./agent ./consensus ./swarm ./installer ./bmc ./internal/image/initrd $(filter-out $(REPEATED_NAMES),$(UNIT)) && \
+		$(TEST) -json $(KEEP_LINKED) -p 6 ./agent ./consensus ./swarm ./installer ./bmc ./image/initrd $(filter-out $(REPEATED_NAMES),$(UNIT)) && \
 		$(TEST) -json $(REPEATED_NAMES); } | $(RESULTS)
 	@# One package at a time: two need as long on two cores, and more CPU time.
 	@echo 'boots and an upgrade in QEMU' && $(TEST) -json $(KEEP_LINKED) -p 1 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)

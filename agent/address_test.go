@@ -8,7 +8,7 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 )
 

@@ -24,15 +24,15 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/agent/config"
+	"github.com/clustervision/luna/agent/hostlog"
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/agent/images"
 	"github.com/clustervision/luna/agent/membership"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/status"
 	"github.com/clustervision/luna/consensus"
-	"github.com/clustervision/luna/internal/text/hostlog"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/internal/lazyregexp"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 

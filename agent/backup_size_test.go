@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/agent/agenttest"
-	"github.com/clustervision/luna/internal/formats/backup"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/backup"
 )
 
 // TestRestoreOfALargeCluster restores more networks than a document can have. In the soak, the backup also has more than

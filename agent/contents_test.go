@@ -13,9 +13,9 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/imagetest"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/imagetest"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/agent/agenttest"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestFilesInThePlan verifies who gets a secret file, and that a head without a quorum renders the files.

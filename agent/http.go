@@ -19,8 +19,8 @@ import (
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/membership"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 // idleTime is the time after which a head closes an idle connection.

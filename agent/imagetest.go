@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/clustervision/luna/agent/boottest"
 	"github.com/clustervision/luna/agent/config"
-	"github.com/clustervision/luna/agent/internal/boottest"
 )
 
 // ImageTestChild must be called at the start of main by a program that runs an agent. If the process is the child for

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/cli"
-	"github.com/clustervision/luna/internal/image/sandbox"
+	"github.com/clustervision/luna/image/sandbox"
 )
 
 // TestMain runs twice as many tests at a time as Go would, because they wait for elections and timeouts for most of their time.

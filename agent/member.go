@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clustervision/luna/agent/bootserver"
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/console"
@@ -23,7 +24,6 @@ import (
 	"github.com/clustervision/luna/agent/membership"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/metrics"
-	"github.com/clustervision/luna/agent/nodes"
 	"github.com/clustervision/luna/agent/observe"
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/agent/redeploy"
@@ -33,8 +33,8 @@ import (
 	"github.com/clustervision/luna/agent/why"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/netguard"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/netguard"
 )
 
 // member has the parts of a head in a cluster.

@@ -15,8 +15,8 @@ import (
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/dns"
-	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/templates"
 )
 
 // importedSite is a cluster with a built osimage compute, and a head at 10.97.0.1/16.
@@ -118,7 +118,7 @@ func (s importedSite) resolves(forwarders string, want map[string]string) {
 	}
 }
 
-const warewulfSite = "../cli/internal/peer/testdata/site.conf"
+const warewulfSite = "../cli/migrate/testdata/site.conf"
 
 func TestImportedWarewulfSiteWorks(t *testing.T) {
 	t.Parallel()
@@ -199,7 +199,7 @@ func TestImportedXCATSiteWorks(t *testing.T) {
 	s := newImportedSite(t)
 	s.write("getent", "#!/bin/sh\ntest $2 = ntp.example.org && printf '192.0.2.123  STREAM ntp.example.org\\n192.0.2.123  DGRAM\\n'\n")
 	noError(t, os.Chmod(filepath.Join(s.directory, "getent"), 0o755))
-	s.follow("../cli/internal/peer/testdata/site.stanza")
+	s.follow("../cli/migrate/testdata/site.stanza")
 	const rest = " DNS [10.97.0.1] [hpc] NTP [10.97.0.2 192.0.2.123]\n/etc/localtime: /usr/share/zoneinfo/Europe/Berlin\n"
 	s.installs("x1", "x1.hpc 52:54:00:00:00:11 [BOOTIF:0.0.0.0/0=10.97.0.2]"+rest)
 	s.installs("login1", "login1.hpc 52:54:00:00:00:12 [eth1:0.0.0.0/0=192.0.2.1]"+rest)

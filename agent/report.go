@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/clustervision/luna/agent/hostlog"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/text/hostlog"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/pki"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/agenttest"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
-	"github.com/clustervision/luna/pki"
 )
 
 // stolen is the useful content of a stolen data directory.

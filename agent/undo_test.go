@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/rollout/canary"
 )
 
 func TestPlainUndoSkipsAStartedNetbootEntry(t *testing.T) {

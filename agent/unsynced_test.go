@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestChangeNamesItsSync: a command prints one hint if it changes files or accounts of running nodes, and otherwise none.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/node/nodesync"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/filesync"
+	"github.com/clustervision/luna/node/state"
 )
 
 // Backend is the head behind the handler. Each part of package agent implements one or more of the interfaces.

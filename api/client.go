@@ -13,10 +13,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/formats/backup"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/text/bounded"
+	"github.com/clustervision/luna/internal/bounded"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/backup"
+	"github.com/clustervision/luna/node/state"
 )
 
 // SocketBase is the Base of a client with a connection to the local socket.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/selection"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // WarningHeader is the header of an answer with a warning about the request, as "CODE: text".

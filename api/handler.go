@@ -19,9 +19,9 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
-	"github.com/clustervision/luna/internal/formats/backup"
-	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/backup"
+	"github.com/clustervision/luna/node/templates"
 )
 
 // Caller is the sender of a request, as verified by the connection.

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clustervision/luna/internal/settings/render"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/templates"
 )
 
 // lostFiles names the files that nodes lose with their group or a tag, the variables that they lose, and the templates that no longer

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/authkeys"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan/authkeys"
 )
 
 // lostKeys names each SSH key that changes take from an account, or give other options.

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/canary"
-	"github.com/clustervision/luna/internal/node/nodeconfig"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/bootpath"
-	"github.com/clustervision/luna/internal/settings/present"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/canary"
+	"github.com/clustervision/luna/rollout/outdated"
 )
 
 // Cluster has the settings of the cluster, without the secrets of the heads.

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/hardware"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/present"
-	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/hardware"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/node/templates"
 )
 
 // GroupProgress counts the nodes of a group on their way to the wanted version. A node is in at most one counter besides Nodes.

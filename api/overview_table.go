@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 // NodeTable is one page of the table of nodes. The head filters and sorts, so the answer stays small in a cluster of any size.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 func sampleRows() []NodeRow {

@@ -20,8 +20,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/test/kit"
 )
 

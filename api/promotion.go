@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/node/targets"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/rollout/targets"
 )
 
 // promotionOf returns the promotion of a version for all groups. An empty version is the newest one.

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/clustervision/luna/internal/node/hardware"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/redact"
+	"github.com/clustervision/luna/agent/redact"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/hardware"
+	"github.com/clustervision/luna/node/state"
 )
 
 // Report has the files for a bug report, without secrets.

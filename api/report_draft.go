@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/redact"
+	"github.com/clustervision/luna/agent/redact"
+	"github.com/clustervision/luna/node/state"
 )
 
 // The limits of a report.

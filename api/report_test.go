@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/node/state"
 )
 
 func TestBadSourcesOfAReport(t *testing.T) {

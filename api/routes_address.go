@@ -5,9 +5,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/clustervision/luna/internal/node/reserved"
-	"github.com/clustervision/luna/internal/settings/erasure"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/checks/addresses"
+	"github.com/clustervision/luna/checks/erasure"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 

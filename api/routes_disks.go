@@ -6,11 +6,11 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/settings/bootpath"
-	"github.com/clustervision/luna/internal/settings/erasure"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/checks/erasure"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // Reinstall has the options of a reinstallation.

@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/templates"
 )
 
 // File is a file for nodes.

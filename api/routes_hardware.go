@@ -5,10 +5,10 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/hardware"
-	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/hardware"
+	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/plan"
 )
 
 // NodeHardware is the hardware that the installer of a node has reported last.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/formats/e94f7f4"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/e94f7f4"
 )
 
 // Entry is an entry of the change log (luna log).

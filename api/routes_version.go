@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/canary"
-	"github.com/clustervision/luna/internal/node/targets"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/rollout/canary"
+	"github.com/clustervision/luna/rollout/targets"
 )
 
 // versionRoutes registers the operations on the versions of osimages.

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 )
 
 // DiagnosisBackend explains the problems of nodes.

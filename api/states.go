@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/url"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/node/state"
 )
 
 // BriefStatesBackend returns the states for lists of nodes.

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/canary"
-	"github.com/clustervision/luna/internal/node/maintenance"
-	"github.com/clustervision/luna/internal/node/nodeconfig"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/filesync"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/node/maintenance"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/canary"
+	"github.com/clustervision/luna/rollout/outdated"
 )
 
 // addReceipts gives a receipt to each node whose recorded files differ from those in its setup.

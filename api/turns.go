@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/rollout/canary"
 )
 
 // TurnBackend keeps the results of canaries for all rollouts.

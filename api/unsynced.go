@@ -3,9 +3,9 @@ package api
 import (
 	"strings"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/node/templates"
 )
 
 // maxSelection is the length of the longest selection in a hint.

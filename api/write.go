@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/node/maintenance"
-	"github.com/clustervision/luna/internal/node/reserved"
-	"github.com/clustervision/luna/internal/node/targets"
-	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/checks/addresses"
+	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/maintenance"
+	"github.com/clustervision/luna/rollout/targets"
 )
 
 // Written is the answer to a change or to the dry run of a change.

@@ -20,7 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
 )
 
 const (

@@ -26,7 +26,7 @@ import (
 
 	"github.com/stmcginnis/gofish/schemas"
 
-	"github.com/clustervision/luna/internal/text/bounded"
+	"github.com/clustervision/luna/internal/bounded"
 )
 
 // This file has the HTTP requests of Redfish (DMTF DSP0266).

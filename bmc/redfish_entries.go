@@ -13,7 +13,7 @@ import (
 
 	"github.com/stmcginnis/gofish/schemas"
 
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // This file reads the newest entries of a log. Redfish defines no order, and a log can have thousands of entries.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stmcginnis/gofish/schemas"
 
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // This file changes the next boot device and the identification light. Some BMCs accept a change and discard it, so each

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stmcginnis/gofish/schemas"
 
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
 )
 
 // This file selects the computer system of a machine. A BMC can also list other blades, or a board with GPUs.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 func TestVLANOfTheBMC(t *testing.T) {

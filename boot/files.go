@@ -9,12 +9,12 @@ import (
 	"os"
 	"sync"
 
-	"github.com/clustervision/luna/internal/image/imagecheck"
-	"github.com/clustervision/luna/internal/install/excerpt"
-	"github.com/clustervision/luna/internal/install/microcode"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/image/imagecheck"
+	"github.com/clustervision/luna/image/microcode"
+	"github.com/clustervision/luna/image/smallinitrd"
+	"github.com/clustervision/luna/internal/sendfile"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/smallinitrd"
 )
 
 // maxInitrds limits the cache of Files. A cluster has few combinations of versions, cards and CPUs, but a client can invent more.

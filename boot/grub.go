@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/settings/present"
-	"github.com/clustervision/luna/internal/text/kernopts"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/plan/kernopts"
 )
 
 const (

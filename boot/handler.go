@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/topology"
-	setups "github.com/clustervision/luna/internal/settings/render"
+	"github.com/clustervision/luna/boot/racks"
 	"github.com/clustervision/luna/inventory"
+	setups "github.com/clustervision/luna/node/templates"
+	"github.com/clustervision/luna/plan"
 )
 
 // HandlerConfig connects a Handler to its head. Only Delay, Live, Parts, RenewLease, StartNetboot, Sent and Now are optional.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/excerpt"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
+	"github.com/clustervision/luna/internal/sendfile"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // script returns a script for GRUB.

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/settings/bootpath"
-	"github.com/clustervision/luna/internal/text/kernopts"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/kernopts"
 )
 
 // netbootScript has the data of the script that starts a netboot entry.

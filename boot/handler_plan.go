@@ -9,10 +9,10 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	setups "github.com/clustervision/luna/internal/settings/render"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
+	setups "github.com/clustervision/luna/node/templates"
+	"github.com/clustervision/luna/plan"
 )
 
 // unmarkedFormat is the format of release 2.2.0, the last one whose installer does not name its format.

@@ -18,9 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/problem"
 )
 
 // server is a Handler that records the reports of nodes.

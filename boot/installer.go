@@ -13,10 +13,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/internal/image/imagecheck"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/image/imagecheck"
+	"github.com/clustervision/luna/image/smallinitrd"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/smallinitrd"
+	"github.com/clustervision/luna/plan"
 )
 
 // Installers has the programs luna-install of a head, which the head appends to each initrd.

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/image/artifact"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 func TestInstallerMarkHasTheFormat(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/plan"
 )
 
 // Kexec has the values of the boot script for a node that starts its kernel without firmware.

@@ -3,9 +3,9 @@ package boot
 import (
 	"strings"
 
-	"github.com/clustervision/luna/internal/install/microcode"
-	"github.com/clustervision/luna/internal/settings/present"
+	"github.com/clustervision/luna/image/microcode"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/present"
 )
 
 // microcodeOf returns the CPUs whose microcode a node loads with a version. "" means all CPUs.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/cavaliergopher/cpio"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 func TestMicrocodeInScripts(t *testing.T) {

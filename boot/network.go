@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/install/netconf"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/textfile"
+	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/netconf"
 )
 
 // NetworkConfig has the settings that a machine gets for a network. DHCP, the install plan and the exported

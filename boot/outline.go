@@ -3,9 +3,9 @@ package boot
 import (
 	"math"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // Outline is what the heads send to a node, as far as settings decide it. It comes from the same code as a real boot script and a real

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/clustervision/luna/internal/node/topology"
+	"github.com/clustervision/luna/boot/racks"
 	"github.com/clustervision/luna/inventory"
 )
 

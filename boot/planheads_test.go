@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 )
 
 // The heads in a plan follow the racks at once, and a dead head comes last.

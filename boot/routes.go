@@ -5,9 +5,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/clustervision/luna/internal/install/netconf"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/netconf"
 )
 
 // gatewayField returns the gateway of an interface for one address family.

@@ -17,8 +17,8 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/internal/golden"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // signedServer is a server whose group "compute" has secureboot=grub.

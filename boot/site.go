@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/clustervision/luna/internal/node/topology"
+	"github.com/clustervision/luna/boot/racks"
 	"github.com/clustervision/luna/inventory"
 )
 

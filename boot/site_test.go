@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clustervision/luna/internal/golden"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // smallInitrd is a small initrd for virtio-net, as package smallinitrd writes it.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/cavaliergopher/cpio"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // A boot token gives the installer of a node access to the install plan, the image and the status reports. The token

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // rotated are the secrets of the cluster after a change of the boot key. other are the secrets of another cluster.

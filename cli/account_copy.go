@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/local"
-	"github.com/clustervision/luna/internal/text/authkeys"
+	"github.com/clustervision/luna/cli/local"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan/authkeys"
 )
 
 // copyRequest has the options of a copy.

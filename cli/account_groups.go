@@ -8,8 +8,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clustervision/luna/cli/internal/local"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/cli/local"
+	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 

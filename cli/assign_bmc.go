@@ -10,8 +10,8 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
-	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 )
 

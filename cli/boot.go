@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/terminal"
-	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/node/maintenance"
-	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/node/maintenance"
+	"github.com/clustervision/luna/node/state"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -15,11 +15,11 @@ import (
 	"filippo.io/age"
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/formats/backup"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/cli/input"
+	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/backup"
 )
 
 // restoreTime is the timeout for a backup, a restore and a recovery. During a restore or a

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/cli/migrate/luna12"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/legacy"
 )
 
 func clusterImport(a *app) *cobra.Command {

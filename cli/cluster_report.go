@@ -17,8 +17,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/agent/hostlog"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/text/hostlog"
 	"github.com/clustervision/luna/inventory"
 )
 

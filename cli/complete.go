@@ -14,7 +14,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
-	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/syntax12"
 )
 
 // This file finds the candidates for shell completion. completion.go prints the scripts for the

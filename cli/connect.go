@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/netguard"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/netguard"
 )
 
 // apiPort is the default TCP port of the API of a head.

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/syntax12"
+	"github.com/clustervision/luna/cli/terminal"
 )
 
 func nodeConsole(a *app) *cobra.Command {

@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/internal/text/textfile"
+	"github.com/clustervision/luna/cli/input"
+	"github.com/clustervision/luna/internal/textfile"
 )
 
 // maxCredential limits a credential and a join token, in bytes.

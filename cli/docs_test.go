@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/syntax12"
 	"github.com/clustervision/luna/internal/transcript"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/view"
 )
 
 func doctorCommand(a *app) *cobra.Command {

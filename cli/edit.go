@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/terminal"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
-	"github.com/clustervision/luna/internal/text/textfile"
+	"github.com/clustervision/luna/cli/input"
+	"github.com/clustervision/luna/cli/syntax12"
+	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/internal/lazyregexp"
+	"github.com/clustervision/luna/internal/textfile"
 )
 
 // editor changes a text: --clear deletes the text, stdin replaces the text, and on a terminal an

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/terminal"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -19,10 +19,10 @@ import (
 
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/input"
+	"github.com/clustervision/luna/cli/syntax12"
 	"github.com/clustervision/luna/inventory"
 )
 

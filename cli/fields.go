@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/cli/internal/terminal"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/input"
+	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/cli/internal/local"
-	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/input"
+	"github.com/clustervision/luna/cli/local"
+	"github.com/clustervision/luna/cli/terminal"
 	"github.com/clustervision/luna/inventory"
 )
 

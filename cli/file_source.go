@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/local"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/local"
+	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/cli/input"
+	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 // getCommand returns the command that prints fields of objects, or of the cluster.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/view"
 )
 
 // TestGetHasTheKeysOfSet verifies that the answers of the API have each field under the key that set uses. Otherwise get would print

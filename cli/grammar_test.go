@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/syntax12"
 )
 
 func TestTranslate(t *testing.T) {

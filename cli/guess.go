@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/spelling"
-	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/spelling"
+	"github.com/clustervision/luna/cli/terminal"
 )
 
 // This file answers the words that people guess from other programs. A guess gets an error with the right command, and never runs.

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/syntax12"
+	"github.com/clustervision/luna/cli/terminal"
 )
 
 // This file prints --help. The help teaches one way to do each task, and lists the older ways at its end.

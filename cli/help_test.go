@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/syntax12"
 )
 
 func eachCommand(c *cobra.Command, visit func(*cobra.Command)) {

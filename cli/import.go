@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/cli/internal/peer"
-	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/cli/input"
+	"github.com/clustervision/luna/cli/migrate"
+	"github.com/clustervision/luna/cli/syntax12"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 

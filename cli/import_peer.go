@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/cli/internal/peer"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/cli/input"
+	"github.com/clustervision/luna/cli/migrate"
+	"github.com/clustervision/luna/internal/plural"
 )
 
 // importPeer imports a file of Warewulf or xCAT. It prints the difference and the report before the confirmation.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/view"
 )
 
 // Group names in the dynamic inventory of Luna 1.2, which playbooks use.

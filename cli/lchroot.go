@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/internal/image/initrd"
-	"github.com/clustervision/luna/internal/image/sandbox"
-	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/settings/lineage"
+	"github.com/clustervision/luna/cli/syntax12"
+	"github.com/clustervision/luna/image/initrd"
+	"github.com/clustervision/luna/image/origin"
+	"github.com/clustervision/luna/image/sandbox"
+	"github.com/clustervision/luna/image/source"
 	"github.com/clustervision/luna/inventory"
 )
 

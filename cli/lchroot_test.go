@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/test/imagetest"
 )
 
 // startChrootHead starts a head with an osimage whose tree contains a shell and uname.

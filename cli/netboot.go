@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/view"
 )
 
 func netbootCommand(a *app) *cobra.Command {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/cli/input"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/syntax12"
+	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
 )
 

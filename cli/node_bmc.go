@@ -10,9 +10,9 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
-	"github.com/clustervision/luna/cli/internal/terminal"
-	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/rollout"
-	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/cli/rollout"
+	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/filesync"
 )
 
 const aboutRedeploy = `Restart the nodes in NAME that do not run their target version, and wait until they are

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/terminal"
-	"github.com/clustervision/luna/internal/text/selection"
+	"github.com/clustervision/luna/cli/terminal"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 const aboutReinstall = `Install the nodes in NAME again at their next boot. A node with root=disk is installed

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/rollout"
-	"github.com/clustervision/luna/cli/internal/slurm"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/rollout"
+	"github.com/clustervision/luna/cli/slurm"
+	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/slurm"
+	"github.com/clustervision/luna/cli/slurm"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/view"
 )
 
 // getValueSources requests all objects of each type. The number of requests does not depend on the

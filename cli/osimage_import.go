@@ -12,10 +12,10 @@ import (
 	"golang.org/x/term"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/image/oci"
-	"github.com/clustervision/luna/internal/text/bounded"
-	"github.com/clustervision/luna/internal/text/textfile"
+	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/image/oci"
+	"github.com/clustervision/luna/internal/bounded"
+	"github.com/clustervision/luna/internal/textfile"
 )
 
 func osimageImport(a *app) *cobra.Command {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/syntax12"
+	"github.com/clustervision/luna/cli/view"
 )
 
 // output has the output options of the commands list and show.

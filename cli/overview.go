@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/cli/internal/terminal"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/cli/view"
 )
 
 // overviewOrHelp returns the RunE function of luna without arguments. On a terminal, the function prints the overview

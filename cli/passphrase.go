@@ -10,7 +10,7 @@ import (
 	"filippo.io/age"
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/clustervision/luna/internal/text/textfile"
+	"github.com/clustervision/luna/internal/textfile"
 )
 
 // maxPassphrase limits a passphrase, in bytes.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/clustervision/luna/internal/text/bounded"
+	"github.com/clustervision/luna/internal/bounded"
 	"github.com/clustervision/luna/inventory"
 )
 

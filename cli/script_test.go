@@ -18,9 +18,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/internal/image/sandbox"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/image/sandbox"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 var update = flag.Bool("update", false, "write the goldens of testdata/script anew")

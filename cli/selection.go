@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/node/maintenance"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/maintenance"
 )
 
 // aboutSelections explains inventory.SelectNodes in the help of every command for existing nodes.

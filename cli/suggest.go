@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/clustervision/luna/cli/internal/spelling"
-	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/cli/spelling"
+	"github.com/clustervision/luna/cli/syntax12"
+	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/internal/lazyregexp"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/rollout"
-	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/cli/rollout"
+	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/node/filesync"
+	"github.com/clustervision/luna/node/state"
 )
 
 func whyCommand(a *app) *cobra.Command {

@@ -8,9 +8,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 // Why returns a problem of the nodes with the group gpu, and a full disk.

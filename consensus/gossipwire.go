@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/clustervision/luna/netguard"
+	"github.com/clustervision/luna/internal/netguard"
 )
 
 // gossipTransport sends and receives the messages of memberlist: packets by UDP, full state

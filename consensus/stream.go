@@ -17,7 +17,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/clustervision/luna/netguard"
+	"github.com/clustervision/luna/internal/netguard"
 )
 
 const (

@@ -2,8 +2,8 @@ package diagnosis
 
 import (
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/node/reserved"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/checks/addresses"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
 )
 

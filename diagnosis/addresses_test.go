@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/checks/addresses"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/internal/golden"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/node/reserved"
-	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 // answer records whether the pings to the addresses of nodes have answers.

@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/node/canary"
-	"github.com/clustervision/luna/internal/settings/erasure"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/checks/erasure"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/rollout/canary"
 )
 
 // Short names for the tables of the rules.

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/settings/present"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/present"
 )
 
 const criticalHealth = "Critical"

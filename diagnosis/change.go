@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/node/reach"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/reach"
 )
 
 // maxUndos limits the changes for which a finding has a command.

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/nodeconfig"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/rollout/outdated"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -12,11 +12,11 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/nodeconfig"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/rollout/outdated"
 	"github.com/clustervision/luna/test/kit"
 )
 

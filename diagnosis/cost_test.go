@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/node/topology"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/boot/racks"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
 )
 
 // Facts are the observations of all heads. Only Now, Inventory and States are required.

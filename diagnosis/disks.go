@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/settings/bootpath"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 )
 

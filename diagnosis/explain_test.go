@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/erasure"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/checks/erasure"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
 )
 

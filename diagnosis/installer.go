@@ -3,7 +3,7 @@ package diagnosis
 import (
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
 )
 
 // installerRules find an installer or an osimage that does not fit.

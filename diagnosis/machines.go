@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 // machineTimeout is the time after the last request for which an unknown machine is a problem.

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/node/state"
 )
 
 // netbootRules explain the nodes that boot a netboot entry, or have booted one.

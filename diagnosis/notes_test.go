@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 func TestNoteAboutChangedSettings(t *testing.T) {

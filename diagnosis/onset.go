@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
 )
 
 // The history does not show whether an earlier system that answered pings had a problem, such as a missing SSH server. Such a system

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/node/state"
 )
 
 // outageGap is the longest time between the silences of two nodes with a common cause. The heads need up to a minute to notice each.

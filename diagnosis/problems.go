@@ -3,7 +3,7 @@ package diagnosis
 import (
 	"slices"
 
-	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/plan/problem"
 )
 
 // This file explains the errors of the installer that did not stop a boot.

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/canary"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/rollout/canary"
 )
 
 // This file uses the records of luna node redeploy.

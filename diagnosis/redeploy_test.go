@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
 )
 
 // record stores the result of a redeployment with node001 as its canary.

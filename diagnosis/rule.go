@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/finding"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 

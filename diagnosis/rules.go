@@ -5,10 +5,10 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/settings/bootpath"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // rules has all rules. For each node, the first rule that applies has the cause. So a rule with strong evidence comes before a

@@ -7,8 +7,8 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/settings/bootpath"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 // settingRules find wrong settings in the inventory that stop each boot.

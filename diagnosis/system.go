@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"sync"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/settings/erasure"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
 )
 

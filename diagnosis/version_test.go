@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestVersionsAndOptions verifies the command that reverts the cause, for a node that has worked with the first version, and that now restarts.

@@ -5,7 +5,7 @@ import (
 	"syscall"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 )
 
 // wiringRules recognize faults of the networks between the heads and the nodes.

@@ -10,7 +10,7 @@ import (
 
 	miekg "github.com/miekg/dns"
 
-	"github.com/clustervision/luna/netguard"
+	"github.com/clustervision/luna/internal/netguard"
 )
 
 const (

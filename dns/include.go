@@ -7,7 +7,7 @@ import (
 
 	miekg "github.com/miekg/dns"
 
-	"github.com/clustervision/luna/internal/text/textfile"
+	"github.com/clustervision/luna/internal/textfile"
 )
 
 // maxIncluded limits the records of one include, because $GENERATE can create many records from one line.

@@ -15,8 +15,8 @@ import (
 
 	miekg "github.com/miekg/dns"
 
+	"github.com/clustervision/luna/internal/netguard"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/netguard"
 )
 
 // Config configures a Server.

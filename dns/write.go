@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Write installs the files of Files, and then removes old zone files of Luna from zoneDir. Files are replaced

@@ -20,7 +20,7 @@ import (
 
 	miekg "github.com/miekg/dns"
 
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -3,8 +3,8 @@ package fsm
 import (
 	"slices"
 
-	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan/problem"
 )
 
 // recordCards replaces the problems about missing cards, unless the node has reported since.

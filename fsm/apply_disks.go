@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // This file has the rules of the orders for disks. Only ReinstallNodes begins an order. An order ends when the number in the status of

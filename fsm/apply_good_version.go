@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
 )
 
 // This file keeps the facts from which the heads select the last good version of an osimage.

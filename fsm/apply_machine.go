@@ -3,9 +3,9 @@ package fsm
 import (
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/plan"
 )
 
 // This file has the rules for a node that gets another machine. Tokens and reports name the machine by Status.Machine.

@@ -3,8 +3,8 @@ package fsm
 import (
 	"slices"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
 )
 
 // This file has the rules of netboot entries. Only SelectNetboot selects an entry for one boot.

@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"reflect"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
 )
 
 // noAddress is the invalid address: an interface without an address.

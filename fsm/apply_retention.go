@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
 )
 
 // This file decides which versions of an osimage the heads keep.

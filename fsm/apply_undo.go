@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
 )
 
 // PreviewUndo returns the inventory after the undo of a log entry, without changing the state.

@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // This file has what the heads conclude about the disks of a node from its reports. Reports can be lost, late or repeated.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan/problem"
 	"github.com/clustervision/luna/test/kit"
 )
 

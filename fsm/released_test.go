@@ -18,8 +18,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -1,9 +1,9 @@
 package fsm
 
 import (
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/plan"
 )
 
 // statusBefore9 is statusAfter for the formats before 9.

@@ -3,9 +3,9 @@ package fsm
 import (
 	"strings"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/textfile"
+	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // This file has the defaults and the limits of the state machine. A head replays old commands with these values, so a

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clustervision/luna/installer/internal/network"
-	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/installer/network"
+	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/plan"
 )
 
 // This file compares the cards of the machine with those of the node.

@@ -8,10 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/host"
-	"github.com/clustervision/luna/installer/internal/network"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/installer/host"
+	"github.com/clustervision/luna/installer/network"
+	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/plan"
 )
 
 var (

@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/install/microcode"
-	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/image/microcode"
+	"github.com/clustervision/luna/plan/kernopts"
 )
 
 // Boot has the parameters that a head writes on the kernel command line. Most have the names of Luna 1.2.

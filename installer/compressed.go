@@ -4,10 +4,10 @@ import (
 	"context"
 	"path/filepath"
 
-	"github.com/clustervision/luna/installer/internal/script"
-	"github.com/clustervision/luna/internal/image/squashfs"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/image/squashfs"
+	"github.com/clustervision/luna/installer/script"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/problem"
 )
 
 // installImage puts the files of the image on the target. A machine that cannot mount a compressed root unpacks the tar instead.

@@ -11,9 +11,9 @@ import (
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/installer/internal/nodetest"
-	"github.com/clustervision/luna/internal/image/squashfs"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/image/squashfs"
+	"github.com/clustervision/luna/installer/nodetest"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/swarm"
 )
 

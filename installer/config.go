@@ -7,8 +7,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/host"
-	"github.com/clustervision/luna/installer/internal/network"
+	"github.com/clustervision/luna/installer/host"
+	"github.com/clustervision/luna/installer/network"
 )
 
 // Environment is the system in which the installer runs.

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/swarm"
 )
 

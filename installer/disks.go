@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/bootloader"
-	"github.com/clustervision/luna/installer/internal/disks"
-	"github.com/clustervision/luna/installer/internal/host"
-	"github.com/clustervision/luna/installer/internal/script"
-	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/installer/bootloader"
+	"github.com/clustervision/luna/installer/disks"
+	"github.com/clustervision/luna/installer/host"
+	"github.com/clustervision/luna/installer/script"
+	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/problem"
 )
 
 const (

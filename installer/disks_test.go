@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestConfirmInstallation: with root=disk, the installer begins only when the heads have stored its report, and never on an

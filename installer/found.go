@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/bootloader"
-	"github.com/clustervision/luna/installer/internal/system"
-	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/installer/bootloader"
+	"github.com/clustervision/luna/installer/system"
+	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/problem"
 )
 
 // errFound ends the steps if the disks have a finished installation. The machine restarts, because the system has its own kernel.

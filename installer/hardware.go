@@ -3,10 +3,10 @@ package installer
 import (
 	"path/filepath"
 
-	"github.com/clustervision/luna/installer/internal/efi"
-	"github.com/clustervision/luna/installer/internal/hardware"
-	"github.com/clustervision/luna/installer/internal/host"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/installer/efi"
+	"github.com/clustervision/luna/installer/hardware"
+	"github.com/clustervision/luna/installer/host"
+	"github.com/clustervision/luna/plan"
 )
 
 // readHardware returns the hardware for a report. A simulation does not mount the variables of the firmware.

@@ -20,8 +20,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/bounded"
+	"github.com/clustervision/luna/internal/bounded"
+	"github.com/clustervision/luna/plan"
 )
 
 const (

@@ -16,11 +16,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/moby/sys/mountinfo"
 
-	"github.com/clustervision/luna/installer/internal/bmc"
-	"github.com/clustervision/luna/installer/internal/host"
-	"github.com/clustervision/luna/installer/internal/nodetest"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/installer/bmc"
+	"github.com/clustervision/luna/installer/host"
+	"github.com/clustervision/luna/installer/nodetest"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestWholeNode installs a node as in the initrd, with network interfaces and mounts in namespaces. At the end

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/host"
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/smallinitrd"
+	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/image/smallinitrd"
+	"github.com/clustervision/luna/installer/host"
 )
 
 // initrdTimeout limits the download of the complete initrd. The next attempt gets a new plan with the current heads.

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/installer/internal/host"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/installer/host"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 type withoutTools struct{ host.Host }

@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/host"
-	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/installer/host"
+	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/plan"
 )
 
 // flushTimeout is how long the installer waits for its last reports.

@@ -17,9 +17,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/installer/internal/host"
-	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/installer/host"
+	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/swarm"
 )
 

@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/host"
-	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/install/microcode"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/image/microcode"
+	"github.com/clustervision/luna/installer/host"
+	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/plan"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 )
 
 func TestChangedCPU(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/plan"
 )
 
 // reporter sends reports to the heads in order. The installation does not wait for the heads. A new report replaces a queued

@@ -17,7 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestReporterOrder: the stages arrive in order. Only the newest progress of a download is sent.

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/root"
-	"github.com/clustervision/luna/installer/internal/script"
-	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/installer/root"
+	"github.com/clustervision/luna/installer/script"
+	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/problem"
 )
 
 // A failed installation continues with the failed step. Earlier steps are repeated only if their input in the plan has

@@ -13,9 +13,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/installer/internal/nodetest"
-	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/installer/nodetest"
+	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestRetry: after the third failure the node waits for a new plan, and then repeats only the steps that depend

@@ -3,7 +3,7 @@ package installer
 import (
 	"testing"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 )
 
 // Other nodes and dead heads change the order of the heads. A failed installation must not start again for this reason.

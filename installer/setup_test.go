@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestSetup: the postscript finds the files, a changed setup is applied after a failure, a faulty file is only a problem, and

@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/nodetest"
-	"github.com/clustervision/luna/installer/internal/root"
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/installer/nodetest"
+	"github.com/clustervision/luna/installer/root"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/swarm"
 )
 

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/installer/internal/disks"
-	"github.com/clustervision/luna/installer/internal/hardware"
-	"github.com/clustervision/luna/installer/internal/host"
-	"github.com/clustervision/luna/installer/internal/root"
-	"github.com/clustervision/luna/installer/internal/script"
-	"github.com/clustervision/luna/installer/internal/system"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/install/problem"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/installer/disks"
+	"github.com/clustervision/luna/installer/hardware"
+	"github.com/clustervision/luna/installer/host"
+	"github.com/clustervision/luna/installer/root"
+	"github.com/clustervision/luna/installer/script"
+	"github.com/clustervision/luna/installer/system"
+	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/problem"
 )
 
 // installation has the steps and their results, which are kept after a failed attempt.

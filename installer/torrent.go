@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/problem"
 	"github.com/clustervision/luna/swarm"
 )
 

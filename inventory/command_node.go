@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/plan/problem"
 )
 
 // RecordStatus stores the stages that nodes reported. Unknown nodes are ignored.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Credential allows a person or a program to use the API of the heads. The heads accept a certificate of a person

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/clustervision/luna/internal/install/disklayout"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/disklayout"
 )
 
 // Reinstallation is the last order for the disks of a node: luna node reinstall or luna node adopt. It is no part of documents, so an

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/internal/plural"
 )
 
 // DocumentVersion is the version of the format of Document.

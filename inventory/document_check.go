@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 )
 
 // Validate returns an error if the document is malformed, independent of the state.

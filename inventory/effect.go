@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/internal/plural"
 )
 
 // This file describes the recorded changes of a command as text. The functions work for every command.

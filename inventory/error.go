@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
 )
 
 // Kind is the class of an [Error], for programs. The API transmits the Kind, and the exit code of the CLI depends

@@ -3,7 +3,7 @@ package inventory
 import (
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 )
 
 // HardwareRecord is the hardware that the installer of a node has reported last.

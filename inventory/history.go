@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/plan"
 )
 
 const (

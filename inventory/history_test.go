@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestHistory verifies the boots in the history of a node after a list of reports. A report is SECONDS:STAGE. The stages up

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/selection"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // MaxHostlist is the largest number of names in a hostlist: ten times the largest planned cluster. The limit bounds

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 )
 
 // stored returns the inventory with further objects.

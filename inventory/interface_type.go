@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
+	"github.com/clustervision/luna/plan"
 )
 
 // InterfaceSettings are the settings of a group interface that do not refer to networks.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/plan/kernopts"
 )
 
 // maxKernopts is the largest size of the kernel options, in bytes. A kernel on x86 accepts 2047 bytes. The options

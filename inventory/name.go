@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // nameRE matches names that need no quotes in host names, file names, shell scripts and iPXE scripts. Luna 1.2

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/plan/problem"
 )
 
 // ID identifies an object permanently. 0 means no object. IDs come from a counter in the replicated state and are

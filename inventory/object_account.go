@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/authkeys"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/authkeys"
 )
 
 // Account is a user, a group of users, or both with one name. Every node merges the accounts by name into those of its

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // File is a file that nodes get in addition to their osimage. The name is PATH for all nodes, %GROUP:PATH, @TAG:PATH or

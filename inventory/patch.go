@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/kernopts"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/plan/kernopts"
 )
 
 // Patch contains values for some fields of an object of type T. The remaining fields of the object keep their

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // RedfishState is the knowledge of the heads about the Redfish service in the BMC of a node.

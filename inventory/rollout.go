@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This file has the records of luna node redeploy. The state machine only stores them. Package internal/node/canary has the rules.
+// This file has the records of luna node redeploy. The state machine only stores them. Package rollout/canary has the rules.
 
 // System identifies what a node gets from a boot.
 type System struct {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/selection"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // SelectNodes returns the names of the nodes in a selection, without duplicates and in the order of the selection.

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Digests identify the settings that the heads send to a node, apart from its image version. Package internal/node/nodeconfig computes
+// Digests identify the settings that the heads send to a node, apart from its image version. Package rollout/outdated computes
 // them. An empty digest is unknown.
 type Digests struct {
 	Shared  string `json:"shared,omitempty"`  // everything, without the own values of the node: see System.Settings

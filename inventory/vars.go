@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Vars are free variables for templates, by name. An empty value means no variable. In a [Patch], "vars" replaces all

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/plan/kernopts"
 )
 
 // minVersionPrefix is the number of digits that an abbreviated ID of a version needs.

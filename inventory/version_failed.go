@@ -3,7 +3,7 @@ package inventory
 import "slices"
 
 // This file selects the version that nodes boot in place of a failed version. The state machine uses these functions, so a different
-// result needs a new format. Package internal/node/canary decides which failures count against a version.
+// result needs a new format. Package rollout/canary decides which failures count against a version.
 
 // NewestVersion returns the newest version of an osimage that enough heads hold, and that is not withdrawn.
 func (inv *Inventory) NewestVersion(image ID) (*ImageVersion, bool) {

@@ -7,8 +7,8 @@
 set -eu
 cd "$(dirname "$0")"/..
 
-number=$(cat internal/text/buildversion/number.txt)
-origin=$(sed '/^\$/d' internal/text/buildversion/archive.txt)
+number=$(cat internal/buildversion/number.txt)
+origin=$(sed '/^\$/d' internal/buildversion/archive.txt)
 changes=
 if [ -e .git ] && head=$(git log -1 --no-show-signature --format='%H %ct'); then
 	origin=$head

@@ -17,7 +17,7 @@ import (
 
 	"github.com/anacrolix/torrent/bencode"
 
-	"github.com/clustervision/luna/internal/text/bounded"
+	"github.com/clustervision/luna/internal/bounded"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/netguard"
+	"github.com/clustervision/luna/internal/netguard"
 )
 
 const (

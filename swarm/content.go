@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
 )
 
 // errWrongHash is returned by [content.put] and [content.check] if the data does not have the hash in the descriptor.

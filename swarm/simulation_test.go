@@ -10,7 +10,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/topology"
+	"github.com/clustervision/luna/boot/racks"
 )
 
 // Parameters of the simulation. docs/reference/delivery.md has the measurements.

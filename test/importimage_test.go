@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/imagetest"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/soak"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/imagetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"

@@ -15,7 +15,7 @@ import (
 
 	"github.com/cavaliergopher/cpio"
 
-	"github.com/clustervision/luna/internal/install/microcode"
+	"github.com/clustervision/luna/image/microcode"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/image/imagecheck"
-	"github.com/clustervision/luna/internal/image/initrd"
-	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/settings/faults"
-	"github.com/clustervision/luna/internal/text/textfile"
+	"github.com/clustervision/luna/image/imagecheck"
+	"github.com/clustervision/luna/image/initrd"
+	"github.com/clustervision/luna/image/source"
+	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/image/initrd"
+	"github.com/clustervision/luna/image/initrd"
 	"github.com/clustervision/luna/inventory"
 )
 

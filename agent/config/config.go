@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/consensus"
+	"github.com/clustervision/luna/internal/netguard"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/netguard"
 )
 
 // Config has the settings of one machine. Settings of the whole cluster are in the inventory. Two

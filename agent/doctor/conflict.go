@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/agent/identity"
-	"github.com/clustervision/luna/internal/settings/faults"
+	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/agent/identity"
-	"github.com/clustervision/luna/internal/install/rawip"
+	"github.com/clustervision/luna/internal/rawip"
 	"github.com/clustervision/luna/inventory"
 )
 

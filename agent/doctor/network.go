@@ -19,7 +19,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/boot/tftp"
-	"github.com/clustervision/luna/internal/text/bounded"
+	"github.com/clustervision/luna/internal/bounded"
 	"github.com/clustervision/luna/inventory"
 )
 

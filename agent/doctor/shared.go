@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 )
 
 // shared returns the heading, the kind and the subjects of a problem that the status and luna why also know. The kind is nil for the

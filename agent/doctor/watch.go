@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/disk"
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/pki"
 )
 
 // Identity is the content of identity.json. Without the file, a head belongs to no cluster.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/pki"
 )
 
 // Trust has the certificate of the local head and the accepted authorities, as TLS configurations. A Trust

@@ -8,9 +8,9 @@ import (
 	"os"
 	"runtime"
 
-	"github.com/clustervision/luna/internal/image/initrd"
-	"github.com/clustervision/luna/internal/image/sandbox"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/image/initrd"
+	"github.com/clustervision/luna/image/sandbox"
 )
 
 // withoutDracut returns a warning if the pack cannot use dracut, or "".

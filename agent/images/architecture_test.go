@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/image/imagetest"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/imagetest"
 )
 
 func programFor(machine elf.Machine) string {

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/image/imagecheck"
-	"github.com/clustervision/luna/internal/image/initrd"
-	"github.com/clustervision/luna/internal/settings/faults"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/checks/settings"
+	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/image/imagecheck"
+	"github.com/clustervision/luna/image/initrd"
+	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // check finds the problems of the tree before the long work starts.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/mesh"
-	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/imagetest"
 )
 
 func TestPackChecksTheTree(t *testing.T) {

@@ -8,12 +8,12 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/initrd"
-	"github.com/clustervision/luna/internal/image/kmod"
-	"github.com/clustervision/luna/internal/image/squashfs"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/image/initrd"
+	"github.com/clustervision/luna/image/kmod"
+	"github.com/clustervision/luna/image/squashfs"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // packCompressed adds the compressed root to a version, if a group of the osimage wants one.

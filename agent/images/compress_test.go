@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/imagetest"
 )
 
 // packerWithSquashfs returns a packer for a tree whose kernel can mount a compressed root.

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/image/pkglist"
+	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/image/pkglist"
 	"github.com/clustervision/luna/inventory"
 )
 

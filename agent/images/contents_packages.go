@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/pkglist"
-	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/image/pkglist"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
 )
 
 // Packages returns the packages of all versions of an osimage whose names match a shell pattern, with their nodes.

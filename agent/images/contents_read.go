@@ -10,9 +10,9 @@ import (
 	"os"
 
 	"github.com/clustervision/luna/agent/mesh"
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/image/pkglist"
-	"github.com/clustervision/luna/internal/text/bounded"
+	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/image/pkglist"
+	"github.com/clustervision/luna/internal/bounded"
 	"github.com/clustervision/luna/inventory"
 )
 

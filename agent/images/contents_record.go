@@ -10,9 +10,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/clustervision/luna/internal/image/inputs"
-	"github.com/clustervision/luna/internal/image/pkglist"
-	"github.com/clustervision/luna/internal/image/sandbox"
+	"github.com/clustervision/luna/image/inputs"
+	"github.com/clustervision/luna/image/pkglist"
+	"github.com/clustervision/luna/image/sandbox"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/imagetest"
-	"github.com/clustervision/luna/internal/image/pkglist"
+	"github.com/clustervision/luna/image/pkglist"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/imagetest"
 )
 
 func inventoryWith(format int, records ...any) *inventory.Inventory {

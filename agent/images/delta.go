@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
-	"github.com/clustervision/luna/internal/image/artifact"
+	"github.com/clustervision/luna/image/artifact"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/swarm"
 )

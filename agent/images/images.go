@@ -18,8 +18,8 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/node/topology"
+	"github.com/clustervision/luna/boot/racks"
+	"github.com/clustervision/luna/image/artifact"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/swarm"
 )

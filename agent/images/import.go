@@ -14,10 +14,10 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/imagecheck"
-	"github.com/clustervision/luna/internal/image/oci"
-	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/settings/lineage"
+	"github.com/clustervision/luna/image/imagecheck"
+	"github.com/clustervision/luna/image/oci"
+	"github.com/clustervision/luna/image/origin"
+	"github.com/clustervision/luna/image/source"
 	"github.com/clustervision/luna/inventory"
 )
 

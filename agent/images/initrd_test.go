@@ -18,11 +18,11 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/image/imagetest"
-	"github.com/clustervision/luna/internal/image/initrd"
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/image/initrd"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/imagetest"
 )
 
 // packerWithoutDracut returns a packer for a tree with a compressed kernel, one driver, and no dracut.

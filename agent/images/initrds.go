@@ -17,11 +17,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/initrd"
-	"github.com/clustervision/luna/internal/image/inputs"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/image/initrd"
+	"github.com/clustervision/luna/image/inputs"
+	"github.com/clustervision/luna/image/smallinitrd"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/smallinitrd"
 )
 
 // WorkDir is the prefix of the directories in DataDir where initrds are built.

@@ -12,8 +12,8 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/checks/erasure"
+	"github.com/clustervision/luna/image/source"
 	"github.com/clustervision/luna/inventory"
 )
 

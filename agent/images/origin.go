@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/settings/lineage"
+	"github.com/clustervision/luna/image/origin"
+	"github.com/clustervision/luna/image/source"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
 )
 
 // warnOfOrigin warns if the tree of an osimage does not stem from the newest version.

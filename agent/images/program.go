@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"os"
 
-	"github.com/clustervision/luna/internal/install/uefica"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan/uefica"
 )
 
 // efiMachines has iPXE's names for the machine types of PE files.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/settings/lineage"
+	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/image/origin"
+	"github.com/clustervision/luna/image/source"
 	"github.com/clustervision/luna/inventory"
 )
 

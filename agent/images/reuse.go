@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/initrd"
-	"github.com/clustervision/luna/internal/settings/lineage"
+	"github.com/clustervision/luna/image/initrd"
+	"github.com/clustervision/luna/image/origin"
 	"github.com/clustervision/luna/inventory"
 )
 

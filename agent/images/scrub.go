@@ -9,7 +9,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/clustervision/luna/agent/mesh"
-	"github.com/clustervision/luna/internal/image/artifact"
+	"github.com/clustervision/luna/image/artifact"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/clustervision/luna/internal/image/artifact"
+	"github.com/clustervision/luna/image/artifact"
 )
 
 // runningScrubber is a fast scrubber, and records the damage and the log lines.

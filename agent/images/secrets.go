@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/clustervision/luna/internal/image/sandbox"
+	"github.com/clustervision/luna/image/sandbox"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/imagecheck"
-	"github.com/clustervision/luna/internal/image/inputs"
-	"github.com/clustervision/luna/internal/image/kmod"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/image/imagecheck"
+	"github.com/clustervision/luna/image/inputs"
+	"github.com/clustervision/luna/image/kmod"
 	"github.com/clustervision/luna/inventory"
 )
 

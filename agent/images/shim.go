@@ -3,9 +3,9 @@ package images
 import (
 	"os"
 
-	"github.com/clustervision/luna/internal/install/uefica"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan/uefica"
 )
 
 // checkShim records the CAs of a new shim, and warns if nodes may not trust them.

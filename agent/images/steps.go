@@ -11,8 +11,8 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/image/inputs"
+	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/image/inputs"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -14,11 +14,11 @@ import (
 
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/imagetest"
-	"github.com/clustervision/luna/internal/image/initrd"
-	"github.com/clustervision/luna/internal/image/sandbox"
+	"github.com/clustervision/luna/image/initrd"
+	"github.com/clustervision/luna/image/sandbox"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/imagetest"
 )
 
 func TestMain(m *testing.M) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/agent/internal/boottest"
+	"github.com/clustervision/luna/agent/boottest"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 )

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/settings/lineage"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/image/origin"
+	"github.com/clustervision/luna/image/source"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 

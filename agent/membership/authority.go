@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/agent/status"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/pki"
 )
 
 // Authority issues join tokens, certificates of heads and credentials of people, and replaces the keys of

@@ -14,14 +14,14 @@ import (
 	"github.com/clustervision/luna/agent/disk"
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/checks/erasure"
+	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/formats/backup"
-	"github.com/clustervision/luna/internal/formats/e94f7f4"
-	"github.com/clustervision/luna/internal/settings/erasure"
-	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/pki"
+	"github.com/clustervision/luna/inventory/backup"
+	"github.com/clustervision/luna/inventory/e94f7f4"
 )
 
 const (

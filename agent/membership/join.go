@@ -14,9 +14,9 @@ import (
 
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/identity"
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/pki"
 )
 
 // Join makes the local head a member of the cluster of a remote head. Join returns when the local head has the

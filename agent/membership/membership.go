@@ -19,9 +19,9 @@ import (
 	"github.com/clustervision/luna/agent/disk"
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/pki"
 )
 
 // Host is the agent. Host opens and closes the services of a member.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/text/finding"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/pki"
 )
 
 // access checks the certificates of remote heads and of people.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/identity"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/netguard"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/netguard"
 )
 
 // clients has an API client for each remote head.

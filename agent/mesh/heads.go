@@ -15,9 +15,9 @@ import (
 
 	"github.com/clustervision/luna/agent/disk"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 // ClientOf returns an API client for a remote head.

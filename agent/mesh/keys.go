@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/identity"
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/pki"
 )
 
 // Keys keeps the certificate of the local head valid, and follows each rotation of the cluster's keys.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 )
 
 // Warnings are the present problems of the local head, by subject.

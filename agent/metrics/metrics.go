@@ -20,8 +20,8 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/observe"
 	"github.com/clustervision/luna/agent/status"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // Registry has the metrics of the local head. The services for nodes update ForeignServers.

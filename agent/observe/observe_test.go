@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 const macKnown, macUnknown = inventory.MAC("52:54:00:00:00:01"), inventory.MAC("52:54:00:00:00:99")

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestOrderOfFastBoots: the rounded times in the history do not change the order of the steps.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
 )
 
 // queue is a heap of targets. The target with the earliest next ping is the first.

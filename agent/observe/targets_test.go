@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestTargetsFollowChanges verifies that exactly the running nodes get pings after random changes, also if nodes

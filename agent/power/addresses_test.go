@@ -15,13 +15,13 @@ import (
 
 	"github.com/clustervision/luna/bmc"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/checks/addresses"
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/nodeconfig"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/node/reserved"
 	"github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/rollout/outdated"
 	"github.com/clustervision/luna/test/kit"
 )
 

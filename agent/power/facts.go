@@ -9,8 +9,8 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
-	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/present"
 )
 
 // This file keeps the facts of BMCs new enough for luna node show, which must not wait for a slow or silent BMC.

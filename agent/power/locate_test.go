@@ -9,9 +9,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/clustervision/luna/bmc"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/node/reserved"
+	"github.com/clustervision/luna/checks/addresses"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 // TestExchangedMachines exchanges the MAC addresses of two running nodes, whose BMCs Luna knows only from lpower.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/bmc"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 

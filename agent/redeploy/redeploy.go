@@ -10,13 +10,13 @@ import (
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/canary"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/node/nodesync"
-	"github.com/clustervision/luna/internal/settings/bootpath"
-	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/filesync"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/canary"
 )
 
 // Steps implements [api.RedeployBackend].

@@ -6,8 +6,8 @@ import (
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/rollout/canary"
 )
 
 func newTurns(m *mesh.Mesh) *canary.Head {

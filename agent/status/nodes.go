@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/install/problem"
-	"github.com/clustervision/luna/internal/node/maintenance"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/maintenance"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan/problem"
 )
 
 // speedSample is the number of nodes for the median speed in a request for a few nodes.

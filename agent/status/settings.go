@@ -4,11 +4,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/node/canary"
-	"github.com/clustervision/luna/internal/node/nodeconfig"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/canary"
+	"github.com/clustervision/luna/rollout/outdated"
 )
 
 // withSettings completes the field Settings of states.

@@ -10,15 +10,15 @@ import (
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/checks/addresses"
+	"github.com/clustervision/luna/checks/erasure"
+	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/consensus"
-	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/nodeconfig"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/node/reserved"
-	"github.com/clustervision/luna/internal/settings/erasure"
-	"github.com/clustervision/luna/internal/settings/faults"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/outdated"
 )
 
 // Reporter answers the requests for the status.

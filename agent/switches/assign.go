@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/discovery"
+	"github.com/clustervision/luna/agent/switches/discovery"
 	"github.com/clustervision/luna/inventory"
 )
 

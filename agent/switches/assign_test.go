@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/discovery"
+	"github.com/clustervision/luna/agent/switches/discovery"
 	"github.com/clustervision/luna/inventory"
 )
 

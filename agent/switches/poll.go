@@ -15,7 +15,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/clustervision/luna/agent/mesh"
-	"github.com/clustervision/luna/discovery"
+	"github.com/clustervision/luna/agent/switches/discovery"
 	"github.com/clustervision/luna/inventory"
 )
 

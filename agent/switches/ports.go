@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/agent/switches/discovery"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/discovery"
-	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/discovery"
+	"github.com/clustervision/luna/agent/switches/discovery"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/snmpsim"
 )
@@ -16,7 +16,7 @@ import (
 // recorded returns the table of a recorded switch, after replacements in the recording.
 func recorded(t *testing.T, name string, replace ...string) discovery.Table {
 	t.Helper()
-	text := strings.NewReplacer(replace...).Replace(snmpsim.Load(t, "../../discovery/testdata/snmp-"+name+".snmprec"))
+	text := strings.NewReplacer(replace...).Replace(snmpsim.Load(t, "discovery/testdata/snmp-"+name+".snmprec"))
 	sw := snmpsim.Start(t, netip.MustParseAddrPort("127.0.0.1:0"), snmpsim.Switch{Community: "c", Recording: text})
 	table, err := discovery.Read(t.Context(), discovery.Switch{Addr: sw.Addr, SwitchSettings: inventory.SwitchSettings{Read: "c", OID: inventory.DefaultSwitchOID}})
 	if err != nil {

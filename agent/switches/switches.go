@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/switches/discovery"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/discovery"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/clustervision/luna/internal/text/bounded"
+	"github.com/clustervision/luna/internal/bounded"
 )
 
 // TLS returns a configuration that sends the certificate of the site to browsers. Heads, `luna` and other clients continue to

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/pki"
 )
 
 //go:embed static

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/pki"
 )
 
 func must[T any](t *testing.T) func(T, error) T {

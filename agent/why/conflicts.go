@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/node/state"
 )
 
 // maxProbed limits the nodes whose addresses a request looks for on the wire. luna doctor looks for all addresses.

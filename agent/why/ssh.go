@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/diagnosis"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 )
 
 const (

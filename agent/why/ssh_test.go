@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/diagnosis"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
 )
 
 // TestRefusing verifies that a closed port is a finding, and that an open port is checked only once after a boot.

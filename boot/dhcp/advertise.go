@@ -7,7 +7,7 @@ import (
 	"golang.org/x/net/ipv6"
 
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/install/rawip"
+	"github.com/clustervision/luna/internal/rawip"
 	"github.com/clustervision/luna/inventory"
 )
 

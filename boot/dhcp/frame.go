@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/clustervision/luna/internal/install/rawip"
+	"github.com/clustervision/luna/internal/rawip"
 )
 
 // Lengths of headers without options.

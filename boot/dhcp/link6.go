@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/install/rawip"
+	"github.com/clustervision/luna/internal/rawip"
 )
 
 // Ports of DHCPv6 (RFC 8415 §7.2).

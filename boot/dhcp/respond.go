@@ -10,7 +10,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/golden"
-	"github.com/clustervision/luna/internal/install/rawip"
+	"github.com/clustervision/luna/internal/rawip"
 	"github.com/clustervision/luna/inventory"
 )
 

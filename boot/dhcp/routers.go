@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/net/ipv6"
 
-	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/finding"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/install/rawip"
+	"github.com/clustervision/luna/internal/rawip"
 )
 
 // machine6 sends and receives frames with the MAC address of the node "six" and a random link-local address.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/pin/tftp/v3"
 
-	"github.com/clustervision/luna/netguard"
+	"github.com/clustervision/luna/internal/netguard"
 )
 
 // Config configures a Server.

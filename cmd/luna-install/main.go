@@ -19,10 +19,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/image/smallinitrd"
 	"github.com/clustervision/luna/installer"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/text/buildversion"
-	"github.com/clustervision/luna/smallinitrd"
+	"github.com/clustervision/luna/internal/buildversion"
+	"github.com/clustervision/luna/plan"
 )
 
 const usage = `usage: luna-install [flags]

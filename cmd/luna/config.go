@@ -17,8 +17,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clustervision/luna/agent/config"
-	"github.com/clustervision/luna/internal/text/bounded"
-	"github.com/clustervision/luna/internal/text/textfile"
+	"github.com/clustervision/luna/internal/bounded"
+	"github.com/clustervision/luna/internal/textfile"
 )
 
 // settings is the configuration of the agent. Each setting is a flag, an environment variable LUNA_* and a key of

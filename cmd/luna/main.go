@@ -16,8 +16,8 @@ import (
 	"github.com/clustervision/luna/cli"
 	_ "github.com/clustervision/luna/cmd/luna/internal/firstgc" // for a quick start
 	"github.com/clustervision/luna/consensus"
-	"github.com/clustervision/luna/internal/image/sandbox"
-	"github.com/clustervision/luna/internal/text/buildversion"
+	"github.com/clustervision/luna/image/sandbox"
+	"github.com/clustervision/luna/internal/buildversion"
 )
 
 // version replaces the version of the source if the linker sets it: -X main.version=...

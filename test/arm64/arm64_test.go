@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/imagetest"
 	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"

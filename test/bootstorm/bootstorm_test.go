@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/soak"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/lab"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/soak"
+	"github.com/clustervision/luna/test/imagetest"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"

@@ -16,8 +16,8 @@ import (
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/swarm"
 	"github.com/clustervision/luna/test/kit"
 )

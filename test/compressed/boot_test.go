@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/soak"
+	"github.com/clustervision/luna/test/imagetest"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/test/imagetest"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/image/imagetest"
-	"github.com/clustervision/luna/internal/image/qemu"
+	"github.com/clustervision/luna/image/qemu"
+	"github.com/clustervision/luna/test/imagetest"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/image/qemu"
+	"github.com/clustervision/luna/image/qemu"
 )
 
 // Firmware is the firmware of a machine or of a simulated node.

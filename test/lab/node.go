@@ -20,7 +20,7 @@ import (
 	"github.com/insomniacslk/dhcp/iana"
 	"github.com/pin/tftp/v3"
 
-	"github.com/clustervision/luna/internal/image/qemu"
+	"github.com/clustervision/luna/image/qemu"
 )
 
 // NodeConfig describes a simulated node. Only Name is required.

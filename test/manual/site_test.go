@@ -161,6 +161,6 @@ func TestFromWarewulf(t *testing.T) {
 func TestFromLuna12(t *testing.T) {
 	t.Parallel()
 	c := newHeads(t, 1)
-	c.copy("../../legacy/testdata/clean/dump", c.disk("h1")+"/root/dump")
+	c.copy("../../cli/migrate/luna12/testdata/clean/dump", c.disk("h1")+"/root/dump")
 	c.follow("from-1.2.md")
 }

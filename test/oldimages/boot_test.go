@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/imagetest"
 	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 

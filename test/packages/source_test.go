@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/text/buildversion"
+	"github.com/clustervision/luna/internal/buildversion"
 )
 
 // smallClone creates the repository $2/clone with the files that determine the version, and prints the commit.
 const smallClone = `mkdir "$2/clone"; cd "$1"
-	cp -r --parents .gitattributes Makefile packaging internal/text/buildversion "$2/clone"
+	cp -r --parents .gitattributes Makefile packaging internal/buildversion "$2/clone"
 	cd "$2/clone"; go mod init sample
-	echo 'package main; import ("fmt"; "sample/internal/text/buildversion"); func main() { fmt.Println(buildversion.String()) }' >main.go
+	echo 'package main; import ("fmt"; "sample/internal/buildversion"); func main() { fmt.Println(buildversion.String()) }' >main.go
 	git init -q; git add .; ` + commit + `; git rev-parse HEAD`
 
 const commit = "git -c user.name=test -c user.email= commit -q --allow-empty -m test"

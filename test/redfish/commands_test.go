@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/formats/backup"
+	"github.com/clustervision/luna/inventory/backup"
 	"github.com/clustervision/luna/test/lab/redfishsim"
 	"github.com/clustervision/luna/test/site"
 )

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"

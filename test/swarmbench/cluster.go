@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/topology"
+	"github.com/clustervision/luna/boot/racks"
 )
 
 // shape has the settings of racks, arrivals and images.

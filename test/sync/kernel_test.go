@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/test/site"
 )
 

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/site"
 )

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/soak"
+	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"

@@ -1,5 +1,5 @@
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""The owner and the mode with which a local file gives no user more access on the nodes. cli/internal/local has the rules for `luna`."""
+"""The owner and the mode with which a local file gives no user more access on the nodes. cli/local has the rules for `luna`."""
 
 import grp
 import os

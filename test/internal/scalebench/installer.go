@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/kit"
 	"github.com/clustervision/luna/test/site"
 )

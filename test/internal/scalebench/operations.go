@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/site"
 )
 

@@ -1,0 +1,131 @@
+package faults
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/lazyregexp"
+	"github.com/clustervision/luna/inventory"
+)
+
+// This file has the faults of the settings that osimages, groups and nodes determine together: the version and the kernel options.
+
+var versionID = lazyregexp.New(`^[0-9a-f]{16}$`)
+
+// ofWithdrawn returns the faults of the withdrawn versions.
+func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
+	if o.Withdrawn == "" {
+		return nil
+	}
+	for id := range strings.SplitSeq(o.Withdrawn, ",") {
+		if !versionID.MatchString(id) {
+			text := fmt.Sprintf("osimage '%[1]s': '%.40[2]s' in withdrawn is not a version ID, which has 16 hex digits. To roll back a version: luna osimage rollback %[1]s", o.Name, id)
+			all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn ", id), invalid, nil})
+		}
+	}
+	_, boots := inv.NewestVersion(o.ID)
+	if !boots && slices.ContainsFunc(inv.SortedVersions(o.ID), func(v *inventory.ImageVersion) bool { return v.Ready }) {
+		text := fmt.Sprintf("all versions of osimage '%[1]s' that nodes could boot are withdrawn: luna osimage rollback %[1]s --to VERSION", o.Name)
+		all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn"), invalid, as(finding.AllWithdrawn, finding.Subjects{"image": o.Name})})
+	}
+	return all
+}
+
+// ofPromotion returns a group whose nodes wait, because its staged osimage has only drafts.
+func ofPromotion(inv *inventory.Inventory, g *inventory.Group) []fault {
+	_, hasVersion := inv.NewestVersion(g.OSImage)
+	if _, err := inv.TargetVersion(g, nil); err == nil || !hasVersion || g.Version != nil {
+		return nil
+	}
+	image, _ := inv.OSImageByID(g.OSImage) // exists, because it has a version
+	text := fmt.Sprintf("the nodes of group %[1]s cannot boot, because osimage '%[2]s' has no promoted version for them: luna osimage promote %[2]s", names, image.Name)
+	return []fault{{"group", g.Name, text, fmt.Sprint(g.ID, " promotion"), warning, as(finding.NotPromoted, finding.Subjects{"image": image.Name})}}
+}
+
+// ofBoot returns the faults in the own settings of a node. Without a node, ofBoot returns those of the group.
+func ofBoot(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) (all []fault) {
+	object := "group"
+	name := g.Name
+	id := g.ID
+	version := g.Version
+	options := g.KernOpts
+	if n != nil {
+		object = "node"
+		name = n.Name
+		id = n.ID
+		version = n.Version
+		options = n.KernOpts
+	}
+	if version != nil {
+		pin, _ := inventory.PinOf(g, n)
+		if _, err := inv.Pinned(pin, g.OSImage); err != nil {
+			all = append(all, fault{object, name, err.Error(), fmt.Sprint(id, g.OSImage, " version ", *version), pinned, wrongPin(inv, g, pin)})
+		}
+	}
+	image, ok := inv.OSImageByID(g.OSImage)
+	if options == "" || !ok {
+		return all
+	}
+	settings := image.OSImageSettings
+	settings.KernOpts = inv.KernelOptions(g, n)
+	_, wrong := inventory.SplitKernopts(settings.KernOpts)
+	if err := bootpath.CheckFIPS(image.Name, settings); err != nil && !bootpath.WantsFIPS(image.OSImageSettings) {
+		wrong = append(wrong, err.Error())
+	}
+	for _, why := range wrong {
+		text := fmt.Sprintf("the kernel options of %s '%s', together with the inherited options (%d bytes): %s", object, name, len(settings.KernOpts), why)
+		all = append(all, fault{object, name, text, fmt.Sprint(id, " kernopts ", why), invalid, nil})
+	}
+	return all
+}
+
+func wrongPin(inv *inventory.Inventory, g *inventory.Group, pin inventory.Pin) *meaning {
+	subjects := finding.Subjects{"name": pin.Name, "version": pin.Version}
+	if image, ok := inv.OSImageByID(g.OSImage); ok {
+		subjects["image"] = image.Name
+	}
+	if pin.Object == "node" {
+		return as(finding.WrongNodePin, subjects)
+	}
+	return as(finding.WrongGroupPin, subjects)
+}
+
+// ofBoots returns the result of ofBoot for each group and each node.
+func ofBoots(inv *inventory.Inventory, s scope) []fault {
+	all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return ofBoot(inv, g, nil) })
+	for _, n := range s.ownBoot() {
+		if g, ok := inv.GroupByID(n.Group); ok {
+			all = append(all, ofBoot(inv, g, n)...)
+		}
+	}
+	return all
+}
+
+// ofFIPS returns an incomplete FIPS mode.
+func ofFIPS(_ *inventory.Inventory, o *inventory.OSImage) []fault {
+	if err := bootpath.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
+		return []fault{{"osimage", o.Name, err.Error(), fmt.Sprint(o.ID, " fips"), unsafe, nil}}
+	}
+	return nil
+}
+
+// ofWithdrawnPins returns the groups and the nodes that still boot a withdrawn version.
+func ofWithdrawnPins(inv *inventory.Inventory, s scope) []fault {
+	of := func(g *inventory.Group, object, name string, pin *string) []fault {
+		image, ok := inv.OSImageByID(g.OSImage)
+		if pin == nil || !ok || !image.IsWithdrawn(*pin) {
+			return nil
+		}
+		text := fmt.Sprintf("a pin has priority over the rollback, so version %s still boots on %s %s. To remove a pin, set version= without a value", *pin, object, names)
+		return []fault{{object, name, text, object + " " + name + " withdrawn " + *pin, advice, nil}}
+	}
+	all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return of(g, "group", g.Name, g.Version) })
+	for _, n := range s.ownBoot() {
+		g, _ := inv.GroupByID(n.Group) // each node has a group
+		all = append(all, of(g, "node", n.Name, n.Version)...)
+	}
+	return all
+}

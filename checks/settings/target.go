@@ -1,0 +1,145 @@
+package faults
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
+)
+
+// This file has the rules that compare settings with an image version.
+
+// target is a version with the settings of the nodes that boot it.
+type target struct {
+	inv     *inventory.Inventory
+	group   *inventory.Group
+	node    *inventory.Node // nil for the nodes without own settings
+	version *inventory.ImageVersion
+}
+
+// eachTarget applies a rule to the groups, and to the nodes with own settings. A node does not repeat a fault of its group.
+func eachTarget(find func(target) []fault) finder {
+	of := func(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) []fault {
+		v, err := inv.WantedVersion(g, n)
+		if err != nil {
+			return nil // other rules report a missing version
+		}
+		all := find(target{inv, g, n, v})
+		draft, _ := inv.NewestVersion(g.OSImage)
+		if all == nil || draft == nil || !inv.AwaitsCanary(draft, g) || find(target{inv, g, n, draft}) != nil {
+			return all
+		}
+		for i := range all {
+			all[i].text += ". The draft " + draft.ID + " already has the correction, so try it: luna node redeploy %" + g.Name
+		}
+		return all
+	}
+	return func(inv *inventory.Inventory, s scope) []fault {
+		all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return of(inv, g, nil) })
+		for _, nodes := range bootingAlike(s.ownBoot()) {
+			g, _ := inv.GroupByID(nodes[0].Group) // each node has a group
+			for _, f := range of(inv, g, nodes[0]) {
+				if !slices.ContainsFunc(of(inv, g, nil), func(common fault) bool { return common.key == f.key }) {
+					all = append(all, f.onNodes(nodes)...)
+				}
+			}
+		}
+		return all
+	}
+}
+
+// bootingAlike returns the sets of nodes that need the same of the same version.
+func bootingAlike(nodes []*inventory.Node) (sets [][]*inventory.Node) {
+	type needs struct {
+		group     inventory.ID
+		pin, fips string
+		service   bool
+	}
+	places := map[needs]int{}
+	for _, n := range nodes {
+		if n.LocalBoot {
+			continue
+		}
+		key := needs{group: n.Group, fips: plan.KernelOption(n.KernOpts, "fips"), service: n.Service}
+		if n.Version != nil {
+			key.pin = *n.Version
+		}
+		at, known := places[key]
+		if !known {
+			at = len(sets)
+			places[key] = at
+			sets = append(sets, nil)
+		}
+		sets[at] = append(sets[at], n)
+	}
+	return sets
+}
+
+// onNodes returns a copy of a fault for each node.
+func (f fault) onNodes(nodes []*inventory.Node) (all []fault) {
+	text := names + ": " + f.text
+	for _, n := range nodes {
+		all = append(all, fault{"node", n.Name, text, n.Name + " " + f.key, f.severity, nil})
+	}
+	return all
+}
+
+func (t target) image() *inventory.OSImage {
+	image, _ := t.inv.OSImageByID(t.group.OSImage) // exists, because the group has a version
+	return image
+}
+
+func (t target) refusal() error { return bootpath.Refusal(t.inv, t.group, t.node, t.version) }
+
+func (t target) cannotBoot(reason string) []fault {
+	text := "cannot boot: " + reason
+	if t.node == nil {
+		text = fmt.Sprintf("the nodes of group '%s' %s", t.group.Name, text)
+	}
+	return []fault{{text: text, key: fmt.Sprint(t.group.ID, reason), severity: warning}}
+}
+
+func ofRefusal(t target) []fault {
+	if err := t.refusal(); err != nil {
+		return t.cannotBoot(err.Error())
+	}
+	return nil
+}
+
+func ofFirmware(t target) []fault {
+	if t.refusal() != nil {
+		return nil
+	}
+	return plain(advice, bootpath.UnsupportedFirmware(t.group, t.image(), t.version))
+}
+
+func ofCompressed(t target) []fault {
+	return plain(advice, bootpath.NotCompressed(t.inv, t.group, t.node, t.version)...)
+}
+
+func ofSecureBoot(t target) []fault {
+	if t.group.Chain() == "" {
+		return nil
+	}
+	return plain(advice, bootpath.SecureBootFaults(t.group.Chain(), t.image().Name, t.version.SecureBoot)...)
+}
+
+// OfVersion returns the warnings for a pack: the faults that the groups of an osimage have with a new version. The pack itself
+// reports the compressed root and Secure Boot, because it knows the causes in the tree.
+func OfVersion(inv *inventory.Inventory, osimage inventory.ID, v inventory.ImageVersion) []string {
+	v.Image = osimage
+	var all []fault
+	for of := range inv.Groups() {
+		if of.OSImage != osimage {
+			continue
+		}
+		g := newGroup(inv, of)
+		g.checkParams(v.NetworkManagers)
+		t := target{inv, of, nil, &v}
+		all = slices.Concat(all, g.faults, ofRefusal(t), ofFirmware(t))
+	}
+	all = append(all, ofMissingHashes(inv, &v)...)
+	return warningsOf(all)
+}

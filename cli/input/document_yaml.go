@@ -1,0 +1,152 @@
+package input
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/clustervision/luna/internal/lazyregexp"
+)
+
+// parseYAMLDocument reads a document in parts of about size bytes. If the parts are not independent, for example because of an
+// alias, parseYAMLDocument reads the whole document at once.
+func parseYAMLDocument(name string, b []byte, size int) (*Document, error) {
+	if exceedsText(b, MaxDocument) {
+		return nil, BadFile("%s is longer than %d MB without its indentation", name, MaxDocument>>20)
+	}
+	parts, whole := splitYAML(b, size), yamlPart{text: b}
+	for _, p := range parts {
+		if p.values > maxAtOnce {
+			return nil, BadFile("%s has more than %d values or more than %d levels. Only YAML in the style of luna export, and JSON, can have more values", name, maxAtOnce, maxDepth)
+		}
+		whole.values += p.values
+	}
+	if whole.values > maxValues {
+		return nil, BadFile("%s has more than %d values", name, maxValues)
+	}
+	marks := marksOf(b)
+	d, malformed, err := parseParts(name, parts, marks)
+	switch {
+	case !malformed || len(parts) == 1:
+	case whole.values > maxAtOnce:
+		err = BadFile("%v (with more than %d values, each object must be valid YAML on its own, without aliases)", err, maxAtOnce)
+	default:
+		d, _, err = parseParts(name, []yamlPart{whole}, marks)
+	}
+	return d, err
+}
+
+// parseParts converts the parts of a document to JSON. malformed reports an error that a wrong cut can cause.
+func parseParts(name string, parts []yamlPart, marks yamlMarks) (_ *Document, malformed bool, err error) {
+	r := newDocumentReader(name)
+	r.marks = marks
+	for i, p := range parts {
+		root, err := parseYAML(name, p)
+		if err != nil {
+			return nil, true, err
+		}
+		if i+1 < len(parts) && !parts[i+1].continues(root) {
+			return nil, true, badLine(name, parts[i+1].line+1, "this line is not in a section")
+		}
+		if err := r.add(root, i > 0); err != nil {
+			return nil, false, err
+		}
+	}
+	d, err := r.document()
+	return d, false, err
+}
+
+// parseYAML parses a part of a file with exactly one YAML document.
+func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
+	shift := max(0, p.line-1) // the header is the first line
+	dec := yaml.NewDecoder(io.MultiReader(bytes.NewReader(p.header), bytes.NewReader(p.text)))
+	var root, more yaml.Node
+	err := dec.Decode(&root)
+	if errors.Is(err, io.EOF) {
+		return nil, BadFile("%s is empty", name)
+	}
+	if err == nil {
+		if err = dec.Decode(&more); err == nil && more.Content[0].Tag == "!!null" { // a line --- at the end
+			err = dec.Decode(&more)
+		}
+		if err == nil {
+			return nil, badLine(name, more.Line+shift, "a second YAML document begins here, but a file may hold only one")
+		}
+		if errors.Is(err, io.EOF) {
+			shiftLines(&root, shift)
+			return root.Content[0], nil
+		}
+	}
+	if strings.Contains(err.Error(), "exceeded max depth") {
+		return nil, BadFile("%s is too deep: at most %d levels are possible", name, maxDepth)
+	}
+	if strings.Contains(err.Error(), "unknown anchor") { // the error of the library would quote a password
+		return nil, syntaxError{BadFile("%s: this is not valid YAML: a value begins with '*', and names an unknown anchor: put the value into quotes", name)}
+	}
+	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
+		line, _ := strconv.Atoi(m[1]) // digits
+		return nil, syntaxError{badLine(name, line+shift, "this is not valid YAML: %s", m[2])}
+	}
+	return nil, syntaxError{BadFile("%s: this is not valid YAML: %s", name, strings.TrimPrefix(err.Error(), "yaml: "))}
+}
+
+// syntaxError marks the error for a text that is not YAML.
+type syntaxError struct{ error }
+
+func (e syntaxError) Unwrap() error { return e.error }
+
+// yamlLine matches the errors of yaml.v3 that contain a line number.
+var yamlLine = lazyregexp.New(`(?s)^yaml: line ([0-9]+): (.*)$`)
+
+func shiftLines(n *yaml.Node, shift int) {
+	n.Line += shift
+	for _, inner := range n.Content {
+		shiftLines(inner, shift)
+	}
+}
+
+// looksLikeJSON matches the beginning of a JSON document, also after a comment, which JSON does not allow.
+var looksLikeJSON = lazyregexp.New(`^\s*(\{\s*["/]|/[/*])`)
+
+// pasted are texts that come with a copy from a web page or a word processor, and that are hard to see in an error of the parser.
+var pasted = []struct {
+	pattern *lazyregexp.Regexp
+	advice  string
+}{
+	{lazyregexp.New("^```"), "a code fence: delete the line"},
+	{lazyregexp.New(`^[^:#]*:?[\x{a0}\x{2007}\x{202f}\x{3000}]`), "a no-break space: replace it with a blank"},
+	{lazyregexp.New(`^[^:#]*[“”]`), `typographic quotes: replace them with "`},
+	{lazyregexp.New(`^ *\t[^"{}\[\]]*$`), "a tab in its indentation: YAML needs blanks"},
+}
+
+// withCause returns a better error for a file that is neither YAML nor JSON.
+func withCause(name string, text []byte, err error) error {
+	_, isNoYAML := errors.AsType[syntaxError](err)
+	if isNoYAML && looksLikeJSON.Match(text) {
+		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, &struct{}{})); ok {
+			line := 1 + bytes.Count(bytes.TrimRight(text[:syntax.Offset], "\n"), []byte("\n"))
+			err = badLine(name, line, "this is not valid JSON: %s", strings.Replace(syntax.Error(), "'/'", "'/' (JSON has no comments)", 1))
+		}
+	}
+	named := 1 // the parser can name the beginning of the object with the cause, or the line after the cause
+	if placed, ok := errors.AsType[lineError](err); ok {
+		named = placed.line
+	}
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; number > named+20 {
+			break
+		}
+		for _, cause := range pasted {
+			if number >= named-1 && cause.pattern.Match(line[:min(len(line), 1000)]) {
+				return BadFile("%v. Line %d has %s", err, number, cause.advice)
+			}
+		}
+	}
+	return err
+}

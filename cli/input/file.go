@@ -1,0 +1,127 @@
+package input
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Limits of files. A document within the capacity of a cluster is within these limits.
+const (
+	MaxFile     = 256 << 20 // bytes of a document with its indentation
+	MaxDocument = 64 << 20  // bytes of a table, and of the texts in a document
+	maxValues   = 6_000_000
+	maxDepth    = 50
+	// maxAtOnce limits the values of a table, and of the YAML that the library reads in one step.
+	maxAtOnce = 2_000_000
+	// partSize is the usual size of this YAML in bytes.
+	partSize = 256 << 10
+)
+
+// ReadUpTo returns an input of at most limit bytes.
+func ReadUpTo(in io.Reader, name string, limit int64) ([]byte, error) {
+	var blocks [][]byte // a growing buffer would need much more memory for an endless input
+	for total := int64(0); ; {
+		block, err := io.ReadAll(io.LimitReader(in, 1<<20))
+		blocks, total = append(blocks, block), total+int64(len(block))
+		switch {
+		case err != nil:
+			return nil, BadFile("cannot read %s: %v", name, err)
+		case total > limit:
+			return nil, BadFile("%s is longer than %d MB", name, limit>>20)
+		case len(block) < 1<<20:
+			return slices.Concat(blocks...), nil
+		}
+	}
+}
+
+// separators returns the number of characters that separate values in CSV. A value
+// needs only two bytes in a file, but some hundred bytes of memory.
+func separators(b []byte) int {
+	n := 0
+	for _, c := range []string{"\n", "\r", ",", ";", "\t"} {
+		n += bytes.Count(b, []byte(c))
+	}
+	return n
+}
+
+// BadFile returns the error for an invalid file. The text begins with the position.
+func BadFile(format string, args ...any) error {
+	return inventory.Errorf(inventory.KindInvalid, "", "", format, args...)
+}
+
+// lineError is an error of [BadFile] about one line.
+type lineError struct {
+	error
+	line int
+}
+
+func (e lineError) Unwrap() error { return e.error }
+
+func badLine(name string, line int, format string, args ...any) error {
+	return lineError{BadFile("%s:%d: %s", name, line, fmt.Sprintf(format, args...)), line}
+}
+
+// TrimEnd removes the newlines at the end of a text. After a carriage return one newline stays:
+// otherwise the carriage return would be a part of the last command of a script.
+func TrimEnd(text string) string {
+	text = strings.TrimRight(text, "\n")
+	if strings.HasSuffix(text, "\r") {
+		text += "\n"
+	}
+	return text
+}
+
+// ReadLimited returns a text of at most inventory.MaxScript bytes, such as a script. The name of the source is for errors.
+func ReadLimited(r io.Reader, source string) (string, error) {
+	const widest = 4*inventory.MaxScript + 4 // in UTF-32
+	b, err := io.ReadAll(io.LimitReader(r, widest+1))
+	if err != nil {
+		return "", BadFile("read %s: %v", source, err)
+	}
+	text := textfile.Decode(b)
+	if len(b) > widest || len(text) > inventory.MaxScript {
+		return "", BadFile("%s is longer than %d bytes", source, inventory.MaxScript)
+	}
+	if err := textfile.Check(source, text); err != nil {
+		return "", BadFile("%v", err)
+	}
+	return TrimEnd(string(text)), nil
+}
+
+// ReadFile returns the content of a file and its name for messages. "-" is stdin.
+func ReadFile(file string, stdin io.Reader, limit int64) (content []byte, name string, err error) {
+	in, name := stdin, "stdin"
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, file, BadFile("%v", err)
+		}
+		defer f.Close()
+		in, name = f, file
+	}
+	b, err := ReadUpTo(in, name, limit)
+	if err == nil && len(bytes.TrimSpace(b)) == 0 {
+		err = BadFile("%s is empty", name)
+	}
+	return b, name, err
+}
+
+// ReadText is [ReadLimited] for a file. "-" is stdin.
+func ReadText(file string, stdin io.Reader) (string, error) {
+	if file == "-" {
+		return ReadLimited(stdin, "stdin")
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	return ReadLimited(f, file)
+}

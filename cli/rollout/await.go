@@ -1,0 +1,130 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"time"
+
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/canary"
+)
+
+const (
+	// probeInterval is the time between two tests of an installed node. After a refused login it is loginInterval, because sshd
+	// locks out an address whose logins fail more often than every five seconds.
+	probeInterval = 3 * time.Second
+	loginInterval = 10 * time.Second
+	// quietTime is how long an installed canary may lack something before the progress says so.
+	quietTime = 10 * time.Second
+)
+
+// observe waits for the next state of the node, and returns its time.
+func (t *turn) observe(ctx context.Context) (time.Duration, error) {
+	select {
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	case o := <-t.seen:
+		t.node.State = o.NodeState
+		return o.at, nil
+	}
+}
+
+// await waits until the node has returned from a boot after its report at the time before. The error says where the boot has ended.
+func (t *turn) await(ctx context.Context, before time.Time) error {
+	select {
+	case <-t.seen: // from before the restart
+	default:
+	}
+	t.lack = nil
+	t.node.OldAddress = netip.Addr{}
+	var trouble time.Duration
+	w := watch{probed: -loginInterval}
+	begin, err := t.observe(ctx)
+	last := begin
+	for now := begin; err == nil; now, err = t.observe(ctx) {
+		isLate := t.Timeout > 0 && now-begin >= t.Timeout
+		phase, reason := nodestate.PhaseOf(t.node.State, before, t.node.LocalBoot)
+		if entry := t.node.State.Netboot; entry != "" && phase != nodestate.NoBoot { // selected during the turn
+			return &failure{kind: declined, reason: bootsEntry + entry}
+		}
+		// A kernel that starts no installer gets a third of the timeout. Other stalled stages may only be slow.
+		lacksInstaller := phase == nodestate.NoInstaller && t.Timeout > 0 && now-begin >= t.Timeout/3
+		if phase == nodestate.Troubled || lacksInstaller {
+			trouble += now - last
+		}
+		last = now
+		f := &failure{kind: unhealthy, reason: reason}
+		if phase == nodestate.NoBoot && t.Method != ByKexec {
+			f.kind = noBoot
+		}
+		if phase == nodestate.Installed {
+			f = t.watch(ctx, &w, now, isLate)
+		}
+		switch {
+		case f == nil:
+			return nil
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case f.kind == final, trouble >= canary.TroubleTime:
+			return f
+		case isLate:
+			return &failure{kind: f.kind, test: f.test, reason: fmt.Sprintf("not back within %v: %s", t.Timeout, f.reason)}
+		}
+	}
+	return err
+}
+
+// watch has the times of the repeated tests of a node.
+type watch struct {
+	probed time.Duration
+	since  time.Duration // of the first test
+	count  int
+	told   string // the last lack in the progress
+}
+
+// watch returns what an installed node lacks, or nil. It repeats the tests at intervals, and always if isLast is set.
+func (t *turn) watch(ctx context.Context, w *watch, now time.Duration, isLast bool) *failure {
+	interval := probeInterval
+	if t.lack != nil && t.lack.test == canary.TestLogin {
+		interval = loginInterval
+	}
+	if t.lack != nil && now-w.probed < interval && !isLast {
+		return t.lack
+	}
+	if w.count == 0 {
+		w.since = now
+	}
+	w.count++
+	w.probed = now
+	earlier := t.failedTest()
+	lack := t.lacks(ctx)
+	if lack == nil || !t.Canary || ctx.Err() != nil {
+		return lack
+	}
+	if lack.test != earlier { // the command may be killed at any time
+		t.report(t.result(canary.OutcomeRunning))
+	}
+	if kind := lack.summary(); kind != w.told && now-w.since >= quietTime {
+		w.told = kind
+		t.tell("not back yet: " + lack.reason)
+	}
+	return lack
+}
+
+// repeatTest returns what a current node still lacks at the timeout, or nil. It ends early if the wanted version changes.
+func (t *turn) repeatTest(ctx context.Context) *failure {
+	var w watch
+	wanted := t.node.State.Wanted
+	for t.lack != nil {
+		now, err := t.observe(ctx)
+		isLate := t.Timeout > 0 && now >= t.Timeout
+		if err != nil || t.node.State.Wanted != wanted || isLate {
+			break
+		}
+		if nodestate.MayRun(t.node.State) {
+			t.lack = t.watch(ctx, &w, now, false)
+		}
+	}
+	return t.lack
+}

@@ -1,0 +1,108 @@
+package rollout
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/canary"
+)
+
+// redeploy runs a rollout on a site whose heads remember the earlier rollouts.
+func redeploy(ctx context.Context, s *site, selection string, o Options, progress func(string)) (Report, error) {
+	if s.records == nil {
+		all, err := s.Deployments(ctx, "all", false, inventory.Aim{})
+		if err != nil {
+			return Report{}, err
+		}
+		s.records = withOwnRecords(s, all)
+	}
+	return Run(ctx, s.records, selection, o, progress)
+}
+
+// ownRecords is a Cluster that keeps the results of canaries in memory.
+type ownRecords struct {
+	Cluster
+
+	mu     sync.Mutex
+	ledger *canary.Ledger
+	facts  map[string]canary.Facts
+	peers  map[string]canary.Sample // by wanted version
+}
+
+func withOwnRecords(c Cluster, selected []api.Deployment) *ownRecords {
+	o := &ownRecords{Cluster: c, facts: map[string]canary.Facts{}, peers: map[string]canary.Sample{}}
+	o.ledger = canary.NewLedger(inventory.Empty(), time.Now(), func(node string) (canary.Facts, bool) {
+		f, ok := o.facts[node]
+		return f, ok
+	})
+	for i, d := range selected {
+		s := d.State
+		o.facts[s.Name] = canary.Facts{ID: inventory.ID(i + 1), State: s}
+		if nodestate.MayRun(s) && o.peers[d.Wanted].Needs(s.Version) {
+			peer := canary.GroupPeer{Name: s.Name, Address: d.Address, Version: s.Version, Problems: nodestate.SetupProblems(s)}
+			o.peers[d.Wanted] = append(o.peers[d.Wanted], peer)
+		}
+	}
+	return o
+}
+
+// Deployments implements Cluster.
+func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]api.Deployment, error) {
+	all, err := o.Cluster.Deployments(ctx, nodes, kexec, aim)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.ledger.Now = time.Now()
+	for i, d := range all {
+		s := d.State
+		f := canary.Facts{
+			ID: o.facts[s.Name].ID, State: s, Wanted: inventory.System{Version: d.Wanted}, Local: d.LocalBoot,
+			Exact: !s.Outdated || nodestate.IsInFirmware(s),
+		}
+		o.facts[s.Name] = f
+		all[i].Standing = o.ledger.Standing(f, o.peers[d.Wanted])
+		all[i].Standing.Format = inventory.FormatVersion
+		runsWanted := s.Version == d.Wanted && s.Up
+		mayBeCanary := s.State == nodestate.Booting || nodestate.IsTrying(s, d.Wanted) || runsWanted // of an earlier command
+		if !all[i].Standing.Known {
+			all[i].Standing.Damaged = mayBeCanary
+		}
+	}
+	return all, err
+}
+
+// Turns implements Cluster.
+func (o *ownRecords) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error) {
+	var ended []string
+	for _, result := range r.Results {
+		if result.Outcome != canary.OutcomeRunning {
+			ended = append(ended, result.Node)
+		}
+	}
+	if ended != nil {
+		if _, err := o.Deployments(ctx, inventory.CompressHostlist(ended), false, inventory.Aim{}); err != nil {
+			return canary.Turns{}, err
+		}
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.ledger.Now = time.Now()
+	return o.ledger.Handle(r), nil
+}
+
+// An old head holds back the format of the cluster, and so the records that the other heads send.
+func TestClusterWithAnOldHead(t *testing.T) {
+	s := newSite(1)
+	for _, standing := range []*canary.Standing{nil, {Format: inventory.PreviousFormat - 1}} {
+		s.machines[0].Standing = standing
+		_, err := Run(t.Context(), s, "all", defaults, func(string) {})
+		if err == nil || !strings.Contains(err.Error(), "upgrade it first") || s.restarts != nil {
+			t.Errorf("%+v: %v, restarts %q", standing, err, s.restarts)
+		}
+	}
+}

@@ -1,0 +1,219 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/node/filesync"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/canary"
+)
+
+var (
+	errOff   = &failure{kind: declined, reason: "the node is off"}
+	errNoBMC = errors.New("the node has no BMC")
+)
+
+// redeploy returns nil if the node has returned.
+func (t *turn) redeploy(ctx context.Context) error {
+	if t.action == wait {
+		return t.follow(ctx)
+	}
+	before := t.node.State.Reported
+	if !t.granted.Kexec {
+		return t.firmware(ctx, before)
+	}
+	if err := t.mayRestart(ctx); err != nil {
+		return err
+	}
+	noKexec := t.cluster.Kexec(ctx, t.node)
+	if noKexec == nil {
+		t.Method = ByKexec
+		t.record.Kexec = true
+		return t.afterKexec(ctx, t.await(ctx, before))
+	}
+	if ctx.Err() != nil {
+		return noKexec
+	}
+	if errors.Is(noKexec, nodesync.ErrOtherMachine) {
+		return &failure{kind: declined, reason: noKexec.Error()}
+	}
+	t.note("no kexec: %v", noKexec)
+	err := t.firmware(ctx, before)
+	if t.Method != "" && t.before.hasSSH() && !lacksHead(noKexec) {
+		t.record.NoKexec = noKexec.Error()
+	}
+	return err
+}
+
+// mayRestart comes directly before each restart.
+func (t *turn) mayRestart(ctx context.Context) error {
+	if err := ctx.Err(); err != nil || t.Guard == nil {
+		return err
+	}
+	if err := t.Guard(ctx, t.Node); err != nil {
+		return &failure{kind: declined, reason: err.Error()}
+	}
+	return nil
+}
+
+// follow waits for a boot that has begun before the turn.
+func (t *turn) follow(ctx context.Context) error {
+	if t.node.BMC && !t.Force && !t.node.State.Up {
+		if state, err := t.cluster.Power(ctx, t.Node, "status"); err == nil && state == "off" {
+			return errOff
+		}
+	}
+	var before time.Time
+	if s := t.node.State; nodestate.IsInFirmware(s) && s.Stage == "" { // the last report is from the boot before
+		before = s.Reported
+	}
+	err := t.await(ctx, before)
+	hasNotLoaded := failureOf(err).kind == noBoot && !t.granted.Resumed
+	switch {
+	case err == nil, ctx.Err() != nil, t.node.LocalBoot && !t.Force:
+		return err
+	case t.granted.Kexec:
+		t.record.Kexec = true
+		return t.afterKexec(ctx, err)
+	case hasNotLoaded, !t.node.Standing.Exact: // the node has not tried the wanted system
+		t.mustRestart = true
+		t.note("restarting: %v", err)
+		return err
+	}
+	return t.secondBoot(ctx, err)
+}
+
+// afterKexec handles the result of a kexec. Devices may fail after kexec, and work after a reset.
+func (t *turn) afterKexec(ctx context.Context, failed error) error {
+	if failed == nil || ctx.Err() != nil || failureOf(failed).kind == final {
+		return failed
+	}
+	t.record.NoKexec = failed.Error()
+	if t.Canary { // the command may be killed during the second boot
+		request := canary.TurnRequest{Rollout: t.rollout, Check: t.checkDigest(), Aim: t.aim, Results: []canary.TurnResult{t.result(canary.OutcomeRunning)}}
+		if _, err := patiently(ctx, func(string) {}, func() (canary.Turns, error) { return t.cluster.Turns(ctx, request) }); err != nil {
+			return failed
+		}
+	}
+	return t.secondBoot(ctx, failed)
+}
+
+// secondBoot resets a node that has not returned, if this is safe.
+func (t *turn) secondBoot(ctx context.Context, failed error) error {
+	if !t.node.BMC || failureOf(failed).kind == final {
+		return failed
+	}
+	all, err := patiently(ctx, func(string) {}, func() ([]api.Deployment, error) { return t.cluster.Deployments(ctx, t.Node, false, t.aim) })
+	if err != nil || all[0].Standing == nil || all[0].Netboot != "" {
+		return failed
+	}
+	now := all[0]
+	if now.Standing.System != t.node.Standing.System { // a new system needs its own turn
+		return failed
+	}
+	// A node that answers may run jobs again. Only a failed check asks for a reset of its devices.
+	answers := now.State.Up || t.record.SSH
+	needsReset := failureOf(failed).test == testCheck && t.record.Kexec
+	if answers && !needsReset {
+		return failed
+	}
+	if t.Guard != nil && nodestate.MayRun(now.State) {
+		return failed
+	}
+	t.node.LocalBoot = now.LocalBoot
+	if answers && t.wantsClean(now) {
+		t.note("restart through the firmware: %v", failed)
+		t.node.State = now.State
+		err := t.shutDown(ctx, now.State.Reported)
+		if kind := failureOf(err).kind; kind == unreachable || kind == declined {
+			return fmt.Errorf("%w; %s", failed, err.Error())
+		}
+		return err
+	}
+	t.note("reset through the BMC: %v", failed)
+	isSent, err := t.power(ctx, t.Method != "")
+	switch {
+	case errors.Is(err, errOff):
+		return err
+	case !isSent:
+		return fmt.Errorf("%w; BMC: %s", failed, err.Error())
+	case err != nil:
+		t.note("the node may have restarted: BMC: %v", err)
+	}
+	return t.await(ctx, now.State.Reported)
+}
+
+// firmware restarts the node through its firmware, and waits for the node.
+func (t *turn) firmware(ctx context.Context, before time.Time) error {
+	if t.shutsDown(t.node, t.before) {
+		return t.shutDown(ctx, before)
+	}
+	return t.reset(ctx, before)
+}
+
+// reset is firmware without a shutdown, unless only SSH reaches the node.
+func (t *turn) reset(ctx context.Context, before time.Time) error {
+	noBMC := errNoBMC
+	if t.node.BMC {
+		_, err := t.power(ctx, false)
+		if err == nil {
+			return t.await(ctx, before)
+		}
+		if failureOf(err).kind == declined || ctx.Err() != nil {
+			return err
+		}
+		noBMC = fmt.Errorf("BMC: %w", err)
+	}
+	noSSH := t.mayRestart(ctx)
+	if noSSH != nil && t.Method == "" {
+		return noSSH
+	}
+	if noSSH == nil {
+		noSSH = t.cluster.Reboot(ctx, t.node)
+	}
+	if noSSH == nil {
+		t.Method = ByReboot
+		if t.node.BMC {
+			t.note("restarted over SSH: %v", noBMC)
+		}
+		return t.await(ctx, before)
+	}
+	neither := &failure{kind: unreachable, reason: fmt.Sprintf("%v; SSH: %v", noBMC, noSSH)}
+	if t.Method == "" {
+		return neither
+	}
+	t.note("the node may have restarted: %v", neither)
+	return t.await(ctx, before)
+}
+
+// power resets the machine. A machine that is off stays off, unless it has to run. isSent reports that the BMC may have got
+// the order: an error does not prove that the machine still runs.
+func (t *turn) power(ctx context.Context, mustRun bool) (isSent bool, _ error) {
+	state, err := t.powerState(ctx)
+	do := "reset"
+	switch {
+	case err != nil:
+		return false, err
+	case state == "off" && !mustRun && !t.Force:
+		return false, errOff
+	case state == "off":
+		do = "on"
+	}
+	if err := t.mayRestart(ctx); err != nil {
+		return false, err
+	}
+	t.Method = ByBMC
+	_, err = t.cluster.Power(ctx, t.Node, do)
+	return true, err
+}
+
+func (t *turn) powerState(ctx context.Context) (string, error) {
+	if !t.node.BMC {
+		return "", errNoBMC
+	}
+	return patiently(ctx, func(string) {}, func() (string, error) { return t.cluster.Power(ctx, t.Node, "status") })
+}

@@ -1,0 +1,347 @@
+// Package rollout brings running nodes to their wanted version: a canary for each version first, then batches.
+//
+// The heads decide which nodes may restart, and keep the results: see package canary. Before each batch, the rollout reads the
+// nodes again. So a repeated rollout continues an interrupted one, and a change of settings during a rollout gets its own canary. A
+// build does not change a rollout: see aim.go.
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/plural"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/filesync"
+	"github.com/clustervision/luna/node/maintenance"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/canary"
+)
+
+// The defaults of Options.
+const (
+	DefaultBatch   = 32
+	DefaultTimeout = 15 * time.Minute
+	// DefaultShutdownTimeout is enough for three services or mounts that hang: systemd waits 90 seconds for each.
+	DefaultShutdownTimeout = 5 * time.Minute
+)
+
+// Options control a rollout.
+type Options struct {
+	Canaries    int           // for each version
+	Batch       int           // 0: all nodes at once
+	MaxFailures int           // failed nodes after which the rollout continues. A failed change always stops it
+	Timeout     time.Duration // for each boot of a node; 0: no timeout
+	Kexec       bool
+	Force       bool   // also restart nodes that are current, are off, have never booted, or boot from their disk
+	Settings    bool   // also restart nodes whose settings differ in more than files and accounts, or are unknown
+	Check       string // command that must succeed on a current node, and on a node before the node has returned
+	Overrule    bool   // forget the failures of the nodes and of their wanted systems first
+	Promoted    bool   // stay on the promoted versions of staged osimages, and try no draft
+	Version     string // the draft to try in place of the newest one
+	DryRun      bool
+	// Clean says whether running systems shut down before a restart. With nil, those do that keep data on their disks.
+	Clean           *bool
+	ShutdownTimeout time.Duration // before the reset of a system that has not shut down
+	// Guard can forbid a restart. The rollout calls Guard directly before each restart, for several nodes at the same time. With a
+	// Guard, a node gets no second boot after the end of its installation.
+	Guard func(ctx context.Context, node string) error
+	// Accepted asks the workload manager about a node that has passed all other tests. The rollout repeats the question until the
+	// timeout, unless the error is a [Rejection]. Calls are concurrent, and can name any node.
+	Accepted func(ctx context.Context, node string) error
+	// Done receives the result of each restarted node, before the end of its batch. Calls are concurrent.
+	Done func(Result)
+}
+
+// Rejection is an error of Options.Accepted that no wait can correct.
+type Rejection string
+
+func (r Rejection) Error() string { return string(r) }
+
+// Cluster is the heads and the nodes. [Remote] is the implementation outside of tests.
+type Cluster interface {
+	Deployments(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]api.Deployment, error)
+	// States fails if the answer may be stale.
+	States(ctx context.Context, nodes string) ([]nodestate.NodeState, error)
+	// Turns records results, and asks which nodes may restart.
+	Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error)
+	// Busy returns the nodes on which a rollout works.
+	Busy(ctx context.Context, nodes string) ([]string, error)
+	// Power executes an operation of lpower, and returns the power state.
+	Power(ctx context.Context, node, do string) (string, error)
+	// Shutdown presses the power button, and waits up to limit until the machine is off. Without an error, the state is "on" if the
+	// head has switched the machine on again.
+	Shutdown(ctx context.Context, node string, limit time.Duration) (state string, _ error)
+	Kexec(ctx context.Context, d api.Deployment) error
+	Reboot(ctx context.Context, d api.Deployment) error
+	// Reach connects to the SSH server of the node.
+	Reach(ctx context.Context, d api.Deployment) nodesync.Reach
+	// LogIn logs in as root, and compares the interfaces of the node with the configured ones.
+	LogIn(ctx context.Context, d api.Deployment) (nodesync.Survey, error)
+	// Keys returns a digest of the public SSH keys for LogIn, or "".
+	Keys() string
+	Check(ctx context.Context, d api.Deployment, command string) error
+}
+
+// rollout is the state of Run.
+type rollout struct {
+	Options
+	id        string
+	cluster   Cluster
+	progress  func(string)
+	nodes     []*node
+	byName    map[string]*node
+	namesOne  bool // a person has named a single node, which may then be in maintenance
+	batches   int
+	isPatient bool    // the rollout has waited for a head
+	missed    []*node // canaries in a row that could not be restarted
+	waitsFor  string  // nodes of other rollouts, as last announced
+
+	aim        inventory.Aim
+	sameAim    string   // the option with which a command in the advice gets the same versions, or ""
+	samples    []string // a node of each group in the aim
+	promotions []Promotion
+}
+
+// node is a selected node.
+type node struct {
+	Result
+	api    api.Deployment // as before its batch
+	access access
+	action action
+	turn   canary.Turn
+
+	installed   string // the version with which the node has returned healthy from its last restart, or ""
+	mustRestart bool   // although the node is current or booting
+	isRetried   bool   // the node is a canary that has had its second turn
+
+	isUnwell     bool // a current node looks broken, and no change is known to be the cause
+	wasOverruled bool // --overrule has deleted a failure of the node
+
+	// After a failure:
+	failure     failureKind
+	afterwards  canary.Standing
+	rollback    string
+	isInstalled bool // on its disk, so that a restart installs nothing
+}
+
+// Run redeploys the selected nodes, and calls progress with lines for people, one call at a time. After an error, the report has the
+// results so far. The nodes that have restarted then continue their boots.
+func Run(ctx context.Context, c Cluster, selection string, o Options, progress func(string)) (Report, error) {
+	r := &rollout{Options: o, id: rand.Text(), cluster: c, progress: progress, byName: map[string]*node{}}
+	r.namesOne = maintenance.NamesOne(selection) && o.Guard == nil
+	stopped := ""
+	err := r.begin(ctx, selection)
+	for err == nil && stopped == "" && len(r.in(Pending)) > 0 {
+		stopped, err = r.step(ctx)
+	}
+	if err == nil {
+		stopped = cmp.Or(r.conclude(ctx), stopped)
+	}
+	report := Report{Nodes: make([]Result, len(r.nodes)), Stopped: stopped, Promoted: r.promotions}
+	switch {
+	case stopped != "":
+		report.Rollback = r.advise(ctx)
+	case ctx.Err() != nil && err != nil:
+		report.Stopped = "interrupted"
+	case err != nil:
+		report.Stopped = err.Error()
+	default:
+		r.advise(ctx) // for the nodes within --max-failures
+	}
+	for i, n := range r.nodes {
+		n.qualify()
+		report.Nodes[i] = n.Result
+	}
+	return report, err
+}
+
+// begin selects the nodes.
+func (r *rollout) begin(ctx context.Context, selection string) error {
+	all, err := r.cluster.Deployments(ctx, selection, r.Kexec, r.aim)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	if err := checkStandings(all); err != nil {
+		return err
+	}
+	for _, d := range all {
+		n := &node{Result: Result{Node: d.State.Name, State: Pending, From: d.State.Version}}
+		n.wasOverruled = r.Overrule && d.Standing.Failure != ""
+		r.nodes = append(r.nodes, n)
+		r.byName[n.Node] = n
+	}
+	if all, err = r.takeAim(ctx, all); err != nil {
+		return err
+	}
+	r.warn(all)
+	if r.Overrule && !r.DryRun {
+		_, err = r.ask(ctx, canary.TurnRequest{Overrule: names(r.nodes)})
+	}
+	return err
+}
+
+// warnOfErasures prints what the next boots of the nodes erase.
+func (r *rollout) warnOfErasures(all []api.Deployment) {
+	byData := map[string][]string{}
+	for _, d := range all {
+		byData[d.Erases] = append(byData[d.Erases], d.State.Name)
+	}
+	delete(byData, "")
+	for _, data := range slices.Sorted(maps.Keys(byData)) {
+		r.progress("warning: the next boot of " + inventory.CompressHostlist(byData[data]) + " erases " + data)
+	}
+}
+
+// warn prints what the heads know about the disks, and about failed versions and settings of the nodes.
+func (r *rollout) warn(all []api.Deployment) {
+	r.warnOfErasures(all)
+	if r.Overrule {
+		return
+	}
+	var told []string
+	for _, d := range all {
+		for _, text := range d.Standing.Warnings {
+			if !slices.Contains(told, text) {
+				told = append(told, text)
+				r.progress("warning: " + text)
+			}
+		}
+	}
+}
+
+// step runs the next batch, or waits for another rollout. It returns the reason to stop, or "".
+func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
+	if err := ctx.Err(); err != nil {
+		return "", err
+	}
+	all, err := r.read(ctx, hostlist(r.in(Pending)))
+	if err != nil {
+		return "", err
+	}
+	if recalled := r.keep(all); recalled != "" {
+		return recalled, nil
+	}
+	open, batch := r.classify(ctx, all)
+	if batch == nil && r.retryBeforeGoingBack(open) {
+		return "", nil
+	}
+	if r.DryRun {
+		return r.plan(ctx, open)
+	}
+	if batch == nil && open != nil {
+		answer, err := r.ask(ctx, canary.TurnRequest{Wishes: r.wishes(ctx, open)})
+		if err != nil {
+			return "", err
+		}
+		if len(answer.Turns) == 0 {
+			return r.overcome(ctx, answer.Obstacles)
+		}
+		r.batches++
+		batch = r.assign(answer.Turns)
+	}
+	if batch != nil {
+		err = r.run(ctx, batch)
+	}
+	r.readFailures(ctx, only(batch, func(n *node) bool { return n.State == Failed && n.action != test }))
+	return r.review(batch), err
+}
+
+// read describes nodes, and waits for a head if necessary.
+func (r *rollout) read(ctx context.Context, nodes string) ([]api.Deployment, error) {
+	all, err := patiently(ctx, r.noHead, func() ([]api.Deployment, error) { return r.cluster.Deployments(ctx, nodes, r.Kexec, r.aim) })
+	if err != nil {
+		return nil, err
+	}
+	return all, checkStandings(all)
+}
+
+// checkStandings refuses a cluster in which a head from before the previous release holds back the format.
+func checkStandings(all []api.Deployment) error {
+	for _, d := range all {
+		if d.Standing == nil || d.Standing.Format < inventory.PreviousFormat {
+			return inventory.Errorf(inventory.KindRefused, "node", "", "a head is older than release 2.2.0: upgrade it first. luna status shows the releases")
+		}
+	}
+	return nil
+}
+
+// noHead announces the wait for a head.
+func (r *rollout) noHead(line string) {
+	r.isPatient = true
+	r.progress(line)
+}
+
+// in returns the nodes with a state.
+func (r *rollout) in(state string) []*node {
+	return only(r.nodes, func(n *node) bool { return n.State == state })
+}
+
+// only returns the nodes that fulfill a condition, or nil.
+func only(nodes []*node, condition func(*node) bool) (some []*node) {
+	for _, n := range nodes {
+		if condition(n) {
+			some = append(some, n)
+		}
+	}
+	return some
+}
+
+func names(nodes []*node) []string {
+	all := make([]string, len(nodes))
+	for i, n := range nodes {
+		all[i] = n.Node
+	}
+	return all
+}
+
+func hostlist(nodes []*node) string { return inventory.CompressHostlist(names(nodes)) }
+
+// maxMissed is the number of missed canaries that stop a rollout. These nodes probably have a common problem, such as a wrong SSH key.
+const maxMissed = 10
+
+// review returns the reason to stop after a batch, or "".
+func (r *rollout) review(batch []*node) string {
+	if tested := r.failedTests(); tested != nil {
+		return haveFailed(tested, "the current node", "the current nodes")
+	}
+	failed := only(r.in(Failed), func(n *node) bool { return n.action != test })
+	if canaries := only(failed, func(n *node) bool { return n.Canary && !n.afterwards.Excused }); canaries != nil {
+		return haveFailed(canaries, "the canary", "the canaries")
+	}
+	if len(failed) > r.MaxFailures {
+		return fmt.Sprintf("%s failed, and the limit of failures is %d", hostlist(failed), r.MaxFailures)
+	}
+	if slices.ContainsFunc(failed, func(n *node) bool { return n.afterwards.Damaged }) {
+		return hostlist(failed) + " failed, so the change itself counts as failed"
+	}
+	r.missed = append(r.missed, only(batch, func(n *node) bool { return n.Canary && n.State == Missed })...)
+	if only(batch, func(n *node) bool { return n.State == Redeployed }) != nil {
+		r.missed = nil
+	}
+	if len(r.missed) >= maxMissed {
+		return "the canaries " + hostlist(r.missed) + " could not be restarted"
+	}
+	return ""
+}
+
+// failedTests returns the current nodes that have failed their test, if the rollout ends with that. The other nodes go on, unless the
+// change or the test itself may be at fault.
+func (r *rollout) failedTests() []*node {
+	failed := only(r.in(Failed), func(n *node) bool { return n.action == test })
+	hasAnyPassed := r.in(Current) != nil || r.in(Redeployed) != nil
+	isDoubt := func(n *node) bool { return n.api.Standing.Damaged || (!n.isUnwell && !hasAnyPassed) }
+	if r.in(Pending) != nil && !slices.ContainsFunc(failed, isDoubt) {
+		return nil
+	}
+	return failed
+}
+
+func haveFailed(nodes []*node, one, many string) string {
+	return plural.Form(len(nodes), one, many) + " " + hostlist(nodes) + plural.Form(len(nodes), " has failed", " have failed")
+}

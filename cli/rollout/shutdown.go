@@ -1,0 +1,151 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/node/filesync"
+	"github.com/clustervision/luna/node/state"
+)
+
+// This file has the clean restart, in which the system shuts down first. A machine in its firmware is as silent as one whose
+// shutdown hangs, so the time limit resets only a machine that shows that it has not stopped.
+
+// wantsClean reports whether a running system of a node has to shut down.
+func (o Options) wantsClean(d api.Deployment) bool {
+	if o.Clean != nil {
+		return *o.Clean
+	}
+	return d.KeepsData || d.LocalBoot || d.Installed
+}
+
+// shutsDown reports whether the restart of a node through its firmware begins with a shutdown. A node that is off, hangs or
+// installs has no system that could obey.
+func (o Options) shutsDown(d api.Deployment, a access) bool {
+	mayBlockPings := d.State.State == nodestate.Booted
+	mayObey := d.State.Up || mayBlockPings || a.reach != nodesync.Silent
+	return mayObey && o.wantsClean(d)
+}
+
+// announceShutdowns states the time limit for the nodes of a batch that shut down.
+func (b *batch) announceShutdowns(nodes []*node) {
+	clean := only(nodes, func(n *node) bool { return n.action == restart && !n.turn.Kexec && b.shutsDown(n.api, n.access) })
+	if clean != nil {
+		b.progress(fmt.Sprintf("%s: shutting down %s, with a reset only after %v", b.title, hostlist(clean), b.ShutdownTimeout))
+	}
+}
+
+// planShutdown adds the shutdown to the result of a dry run.
+func (r *rollout) planShutdown(n *node) {
+	if n.action != restart || n.turn.Kexec || !r.shutsDown(n.api, n.access) {
+		return
+	}
+	if n.access.hasLogin {
+		n.Method = ByReboot
+	}
+	n.Notes = append(n.Notes, fmt.Sprintf("the system shuts down first, with a reset only after %v", r.ShutdownTimeout))
+}
+
+// shutDown restarts a running system, and waits for the node. SSH comes first, because systems can ignore the power button.
+func (t *turn) shutDown(ctx context.Context, before time.Time) error {
+	if err := t.mayRestart(ctx); err != nil {
+		return err
+	}
+	noSSH := t.cluster.Reboot(ctx, t.node)
+	if noSSH == nil {
+		t.Method = ByReboot
+		return t.afterReboot(ctx, before)
+	}
+	state, err := t.powerState(ctx)
+	if err != nil {
+		return &failure{kind: unreachable, reason: fmt.Sprintf("SSH: %v; BMC: %v", noSSH, err)}
+	}
+	if state == "off" {
+		return t.reset(ctx, before)
+	}
+	if err := t.mayRestart(ctx); err != nil {
+		return err
+	}
+	t.Method = ByBMC
+	return t.pressButton(ctx, before)
+}
+
+// afterReboot waits for a node that reboots by itself. A node that has fallen silent also gets the time for a boot before its reset.
+func (t *turn) afterReboot(ctx context.Context, before time.Time) error {
+	end := time.Now().Add(t.ShutdownTimeout)
+	stillRuns := true
+	for !t.hasBooted(before) && time.Now().Before(end) {
+		stillRuns = stillRuns && t.cluster.Reach(ctx, t.node) != nodesync.Silent
+		if err := t.pause(ctx); err != nil {
+			return err
+		}
+	}
+	mayHang := stillRuns && !t.hasBooted(before)
+	if mayHang && t.cluster.Reach(ctx, t.node) != nodesync.Silent {
+		return t.endShutdown(ctx, before)
+	}
+	err := t.await(ctx, before)
+	if failureOf(err).kind == noBoot {
+		return t.secondBoot(ctx, err)
+	}
+	return err
+}
+
+// pressButton shuts a node down through its BMC, and waits for the node. The head switches the machine on again, unless the head fails.
+func (t *turn) pressButton(ctx context.Context, before time.Time) error {
+	end := time.Now().Add(t.ShutdownTimeout)
+	state, err := t.cluster.Shutdown(ctx, t.Node, t.ShutdownTimeout)
+	if err != nil && ctx.Err() == nil && time.Now().Before(end) {
+		t.note("the BMC has not confirmed the shutdown: %v", err)
+	}
+	for hasRestarted := err == nil && state == "on"; !hasRestarted; {
+		if state, _ := t.powerState(ctx); state == "off" { // without the Guard, which must not leave the machine off
+			if _, err := t.cluster.Power(ctx, t.Node, "on"); err != nil {
+				t.note("if the node stays off, switch it on with lpower: BMC: %v", err)
+			}
+			break
+		}
+		isLate := !time.Now().Before(end)
+		if err := t.pause(ctx); err != nil {
+			t.note("interrupted during the shutdown: if the node stays off, switch it on with lpower")
+			return err
+		}
+		hasRestarted = t.hasBooted(before) || nodestate.IsInFirmware(t.node.State)
+		if isLate && !hasRestarted {
+			return t.endShutdown(ctx, before)
+		}
+	}
+	return t.await(ctx, before)
+}
+
+// endShutdown resets a node that has not shut down in time, and waits for the node.
+func (t *turn) endShutdown(ctx context.Context, before time.Time) error {
+	late := fmt.Sprintf("the system has not shut down within %v", t.ShutdownTimeout)
+	isSent, err := t.power(ctx, true)
+	switch {
+	case isSent:
+		t.note("reset through the BMC: %s", late)
+	case failureOf(err).kind == declined:
+		return fmt.Errorf("%s, and is not reset: %w", late, err)
+	default:
+		t.note("%s, and cannot be reset: %v", late, err)
+	}
+	return t.await(ctx, before)
+}
+
+// hasBooted reports whether a head has seen a boot since the report at the time before.
+func (t *turn) hasBooted(before time.Time) bool {
+	phase, _ := nodestate.PhaseOf(t.node.State, before, t.node.LocalBoot)
+	return phase != nodestate.NoBoot
+}
+
+// pause follows the state of the node for probeInterval.
+func (t *turn) pause(ctx context.Context) error {
+	begin, err := t.observe(ctx)
+	for now := begin; err == nil && now-begin < probeInterval; {
+		now, err = t.observe(ctx)
+	}
+	return err
+}

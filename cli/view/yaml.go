@@ -1,0 +1,186 @@
+package view
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/clustervision/luna/internal/lazyregexp"
+)
+
+// WriteYAML writes v as YAML, with the names and the order of the JSON fields. yaml.v3 needs
+// seconds for a cluster of 10,000 nodes, and quotes strings only for YAML 1.2.
+func WriteYAML(w io.Writer, v any) error {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	y := yamlWriter{dec: json.NewDecoder(bytes.NewReader(b))}
+	y.dec.UseNumber()
+	if err := y.value(atTop, 0); err != nil {
+		return err
+	}
+	_, err = y.out.WriteTo(w)
+	return err
+}
+
+// place is the position of a value on a line.
+type place int
+
+const (
+	atTop     place = iota
+	afterKey        // "key:"
+	afterDash       // "-" of a list
+)
+
+// yamlWriter converts JSON to YAML.
+type yamlWriter struct {
+	dec *json.Decoder
+	out bytes.Buffer
+}
+
+// value writes the next JSON value. A block is indented by two blanks for each level of depth.
+func (y *yamlWriter) value(at place, depth int) error {
+	tok, err := y.dec.Token()
+	if err != nil {
+		return err
+	}
+	if open, ok := tok.(json.Delim); ok && y.dec.More() {
+		return y.block(open, at, depth)
+	}
+	if at != atTop {
+		y.out.WriteByte(' ')
+	}
+	switch tok := tok.(type) {
+	case json.Delim: // empty
+		y.out.WriteString(map[json.Delim]string{'{': "{}\n", '[': "[]\n"}[tok])
+		_, err := y.dec.Token()
+		return err
+	case string:
+		y.text(tok, max(1, depth))
+	case nil:
+		y.out.WriteString("null\n")
+	case json.Number:
+		y.out.WriteString(tok.String() + "\n")
+	case bool:
+		y.out.WriteString(strconv.FormatBool(tok) + "\n")
+	}
+	return nil
+}
+
+// block writes the fields of an object or the items of a list. After a dash, the first field or
+// item is on the same line.
+func (y *yamlWriter) block(open json.Delim, at place, depth int) error {
+	if at == afterKey {
+		y.out.WriteByte('\n')
+	}
+	for first := true; y.dec.More(); first = false {
+		if first && at == afterDash {
+			y.out.WriteByte(' ')
+		} else {
+			y.indent(depth)
+		}
+		next := afterDash
+		if open == '[' {
+			y.out.WriteByte('-')
+		} else {
+			key, err := y.dec.Token()
+			if err != nil {
+				return err
+			}
+			y.scalar(key.(string))
+			y.out.WriteByte(':')
+			next = afterKey
+		}
+		if err := y.value(next, depth+1); err != nil {
+			return err
+		}
+	}
+	_, err := y.dec.Token() // the closing delimiter
+	return err
+}
+
+func (y *yamlWriter) indent(depth int) {
+	for range depth {
+		y.out.WriteString("  ")
+	}
+}
+
+// text writes a string as a value. A text of several lines becomes a literal block for readability
+// and for diff, if a parser reads the same text back.
+func (y *yamlWriter) text(s string, depth int) {
+	body := strings.TrimRight(s, "\n")
+	if !strings.Contains(s, "\n") || body == "" || strings.ContainsFunc(s, func(r rune) bool { return r != '\n' && r != '\t' && !printableYAML(r) }) {
+		y.scalar(s)
+		y.out.WriteByte('\n')
+		return
+	}
+	y.out.WriteByte('|')
+	if strings.ContainsRune(" \t\n", rune(body[0])) {
+		y.out.WriteByte('2') // a parser cannot detect the indentation from the first line
+	}
+	switch ends := len(s) - len(body); {
+	case ends == 0:
+		y.out.WriteByte('-')
+	case ends > 1:
+		y.out.WriteByte('+')
+	}
+	y.out.WriteByte('\n')
+	for line := range strings.Lines(s) {
+		if line != "\n" {
+			y.indent(depth)
+		}
+		y.out.WriteString(line)
+	}
+	if !strings.HasSuffix(s, "\n") {
+		y.out.WriteByte('\n')
+	}
+}
+
+// scalar writes a string on a single line, with quotes if necessary.
+func (y *yamlWriter) scalar(s string) {
+	if isPlainYAML(s) {
+		y.out.WriteString(s)
+		return
+	}
+	y.out.WriteString(strconv.Quote(s)) // YAML has all escape sequences of Go
+}
+
+// printableYAML reports whether a rune needs no escape in YAML.
+func printableYAML(r rune) bool {
+	return r >= ' ' && r < 0x7f || r > 0xa0 && r != 0xfeff && unicode.IsPrint(r)
+}
+
+// numberLike matches strings that a parser may read as a number or a time. YAML 1.1 has numbers to
+// the base 60, which look like some MAC addresses. Some ordinary strings match too, because
+// unnecessary quotes are harmless.
+var numberLike = lazyregexp.New(`^[+]?\.?[0-9][-+0-9_.:eEtTzZ ]*$|^[+]?0[xXbBoO]|^[+]?\.(?i:inf|nan)$`)
+
+// addressLike matches IPv4 addresses, which match numberLike but are never read as numbers.
+var addressLike = lazyregexp.New(`^[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+$`)
+
+// isPlainYAML reports whether the string needs no quotes.
+func isPlainYAML(s string) bool {
+	if s == "" || strings.HasSuffix(s, ":") || strings.HasSuffix(s, " ") || strings.Contains(s, ": ") || strings.Contains(s, " #") {
+		return false
+	}
+	for _, r := range s {
+		if !printableYAML(r) {
+			return false
+		}
+	}
+	switch first := s[0]; {
+	case strings.IndexByte("-?:,[]{}#&*!|>'\"%@` =<~", first) >= 0:
+		return false
+	case first == '+' || first == '.' || '0' <= first && first <= '9':
+		return addressLike.MatchString(s) || !numberLike.MatchString(s)
+	}
+	switch strings.ToLower(s[:min(len(s), len("false")+1)]) {
+	case "y", "n", "yes", "no", "on", "off", "true", "false", "null": // in YAML 1.1 or 1.2
+		return false
+	}
+	return true
+}

@@ -1,0 +1,225 @@
+package canary
+
+import (
+	"bytes"
+	"encoding/json"
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/outdated"
+)
+
+const (
+	// RenewInterval is the time between two requests of a rollout that waits for a canary.
+	RenewInterval = 5 * time.Second
+	// busyTime is the time after a request in which no other rollout takes the turn over.
+	busyTime = 30 * time.Second
+	// Other rollouts wait for a canary for shortPatience after a request: a failed head can block the next request for 30 seconds.
+	// They wait for longPatience after a time without heads, which a rollout survives for two minutes.
+	shortPatience = 45 * time.Second
+	longPatience  = 3 * time.Minute
+	// maxTrials limits the trials of a version. A forgotten system needs a canary again.
+	maxTrials = 200
+)
+
+// Facts describe a node.
+type Facts struct {
+	ID         inventory.ID
+	Group      inventory.ID
+	State      nodestate.NodeState
+	Local      bool // the next boot is from the disk, and installs nothing
+	ByFirmware bool // the firmware has begun the present boot, and not a kexec
+	RanWell    bool // the last boot has brought the node up
+	Refuses    bool // the present boot has stopped at foreign data on the disks
+
+	// Wanted is the system for a turn. Its version can be a failed one, which a boot outside of a turn would not get.
+	Wanted   inventory.System
+	Own      string // the wanted inventory.Digests.Own
+	Withheld string // the target version, if it has failed and a boot would give the node the last good version
+	Draft    bool   // the wanted version needs a canary that promotes it for the group
+	// IsTargetDraft is Draft for the target version, also if it is withheld.
+	IsTargetDraft bool
+
+	Sent     inventory.Sent // the settings of the present boot; zero if they are unknown
+	Need     nodeconfig.Need
+	Change   string // what a restart would change besides the version: see the constants
+	Exact    bool   // the present boot has the wanted system, or will get it
+	Restored string // the version that the node ran at the time of a restored backup
+}
+
+// goesBack reports whether a turn would give the node the last good version.
+func (f Facts) goesBack() bool { return f.Withheld != "" && f.Withheld != f.Wanted.Version }
+
+// The values of Facts.Change and inventory.Attempt.Change. The value is empty if nothing changes.
+const (
+	changesSettings = "settings"
+	changesValues   = "values" // only the own values of the node
+	changesLists    = "lists"  // only what the files say about other nodes
+	changesUnknown  = "unknown"
+)
+
+// Ledger applies requests to the records of an inventory, and keeps the changed records. It is not safe for concurrent use.
+type Ledger struct {
+	Now time.Time
+
+	inv      *inventory.Inventory
+	facts    func(node string) (Facts, bool)
+	proofs   map[string]*inventory.Proof
+	attempts map[inventory.ID]inventory.Attempt
+
+	promotions []inventory.GroupVersion
+
+	runners   func() map[groupVersion]int
+	listsOnly map[uint64]bool // results of onlyListChanged
+}
+
+// NewLedger returns a Ledger without changes.
+func NewLedger(inv *inventory.Inventory, now time.Time, facts func(node string) (Facts, bool)) *Ledger {
+	l := &Ledger{Now: now, inv: inv, facts: facts, proofs: map[string]*inventory.Proof{}, attempts: map[inventory.ID]inventory.Attempt{}}
+	l.listsOnly = map[uint64]bool{}
+	l.runners = sync.OnceValue(func() map[groupVersion]int { return countRunners(inv) })
+	return l
+}
+
+// Handle applies a request. It ignores unknown nodes, because an administrator can delete a node during its turn.
+func (l *Ledger) Handle(r TurnRequest) Turns {
+	l.aimAtTargets(r.Overrule)
+	for _, name := range r.Overrule {
+		if f, ok := l.facts(name); ok {
+			l.overrule(f)
+		}
+	}
+	for _, result := range r.Results {
+		if f, ok := l.facts(result.Node); ok {
+			l.finish(r, f, result)
+		}
+	}
+	if r.Plan {
+		return l.plan(r)
+	}
+	return l.admit(r)
+}
+
+// aimAtTargets withholds no version from some nodes.
+func (l *Ledger) aimAtTargets(nodes []string) {
+	sorted := slices.Sorted(slices.Values(nodes))
+	read := l.facts
+	l.facts = func(node string) (Facts, bool) {
+		f, exists := read(node)
+		if _, isListed := slices.BinarySearch(sorted, node); isListed && f.Withheld != "" {
+			f.Wanted.Version = f.Withheld
+			f.Withheld = ""
+			f.Draft = f.IsTargetDraft
+		}
+		return f, exists
+	}
+}
+
+// changes returns the command that stores the changed records. During an upgrade, the records lack the fields of later formats.
+func (l *Ledger) changes() (inventory.RecordRollout, error) {
+	var c, storable inventory.RecordRollout
+	for _, version := range slices.Sorted(maps.Keys(l.proofs)) {
+		p := *l.proofs[version]
+		if !bytes.Equal(l.inv.Marshal(p), l.inv.Marshal(l.inv.Proof(version))) {
+			c.Proofs = append(c.Proofs, p)
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(l.attempts)) {
+		c.Attempts = append(c.Attempts, l.attempts[node])
+	}
+	c.Promotions = l.promotions
+	err := json.Unmarshal(l.inv.Marshal(c), &storable)
+	return storable, err
+}
+
+// onlyListChanged is nodeconfig.OnlyListChanged, which reads the log.
+func (l *Ledger) onlyListChanged(after uint64) bool {
+	if _, ok := l.listsOnly[after]; !ok {
+		l.listsOnly[after] = nodeconfig.OnlyListChanged(l.inv, after)
+	}
+	return l.listsOnly[after]
+}
+
+// allAttempts returns the last turns of all nodes.
+func (l *Ledger) allAttempts() iter.Seq[inventory.Attempt] {
+	all := maps.Clone(l.attempts)
+	for n := range l.inv.Nodes() {
+		all[n.ID] = l.attempt(n.ID)
+	}
+	return maps.Values(all)
+}
+
+func (l *Ledger) attempt(node inventory.ID) inventory.Attempt {
+	if a, ok := l.attempts[node]; ok {
+		return a
+	}
+	return l.inv.Attempt(node)
+}
+
+// proof returns a copy of the stored record, which the caller can change.
+func (l *Ledger) proof(version string) *inventory.Proof {
+	if p, ok := l.proofs[version]; ok {
+		return p
+	}
+	p := l.inv.Proof(version)
+	p.Trials = slices.Clone(p.Trials)
+	for i := range p.Trials {
+		p.Trials[i].Canaries = slices.Clone(p.Trials[i].Canaries)
+	}
+	l.proofs[version] = &p
+	return &p
+}
+
+// trial returns the trial of a system for reading.
+func (l *Ledger) trial(s inventory.System) inventory.Trial {
+	for _, t := range l.proof(s.Version).Trials {
+		if t.Settings == s.Settings {
+			return t
+		}
+	}
+	return inventory.Trial{Settings: s.Settings}
+}
+
+// editTrial returns the trial of a system for a change. The result is valid until the next call.
+func (l *Ledger) editTrial(s inventory.System) *inventory.Trial {
+	p := l.proof(s.Version)
+	for i := range p.Trials {
+		if p.Trials[i].Settings == s.Settings {
+			return &p.Trials[i]
+		}
+	}
+	if len(p.Trials) >= maxTrials {
+		oldest := max(0, slices.IndexFunc(p.Trials, func(t inventory.Trial) bool { return len(t.Canaries) == 0 }))
+		p.Trials = slices.Delete(p.Trials, oldest, oldest+1)
+	}
+	p.Trials = append(p.Trials, inventory.Trial{Settings: s.Settings})
+	return &p.Trials[len(p.Trials)-1]
+}
+
+// canaryIn returns the entry of a node in a trial, or nil.
+func canaryIn(t inventory.Trial, node inventory.ID) *inventory.Canary {
+	for i := range t.Canaries {
+		if t.Canaries[i].Node == node {
+			return &t.Canaries[i]
+		}
+	}
+	return nil
+}
+
+// IsProven reports whether the canaries of a version have returned healthy, with any settings.
+func IsProven(p inventory.Proof) bool { return slices.ContainsFunc(p.Trials, hasPassed) }
+
+func hasPassed(t inventory.Trial) bool {
+	return t.Returned && !slices.ContainsFunc(t.Canaries, func(c inventory.Canary) bool { return !c.Minor })
+}
+
+// IsDoubtful reports whether a version has failed, or is not proven although nodes have tried it.
+func IsDoubtful(p inventory.Proof) bool {
+	hasCanaries := slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return len(t.Canaries) > 0 })
+	return p.HasFailed(0) || (hasCanaries && !IsProven(p))
+}

@@ -1,0 +1,297 @@
+package canary
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/outdated"
+)
+
+// Warning describes a failed change that nobody has corrected. It lasts longer than the failed boot of its canary.
+type Warning struct {
+	finding.Warning
+	OfSettings bool           // and not of a version
+	groups     []inventory.ID // whose nodes the change concerns
+}
+
+// none stands for a missing warning.
+var none finding.Warning
+
+// Warnings returns the warnings about all nodes.
+func (v *View) Warnings() []Warning { return v.warnings() }
+
+// WarningsOf returns the warnings about the group of a node.
+func (v *View) WarningsOf(n *inventory.Node) []Warning {
+	return slices.DeleteFunc(slices.Clone(v.warnings()), func(w Warning) bool { return !slices.Contains(w.groups, n.Group) })
+}
+
+func (v *View) findWarnings() (all []Warning) {
+	add := func(found finding.Warning, group inventory.ID, ofSettings bool) {
+		if i := slices.IndexFunc(all, func(w Warning) bool { return w.Text == found.Text }); i >= 0 {
+			all[i].groups = append(all[i].groups, group)
+		} else if found.Code != "" {
+			all = append(all, Warning{found, ofSettings, []inventory.ID{group}})
+		}
+	}
+	for p := range v.inv.Proofs() {
+		version, exists := v.inv.Version(p.Version)
+		hasCanaries := slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return len(t.Canaries) > 0 })
+		if !exists || !hasCanaries {
+			continue
+		}
+		for g := range v.inv.Groups() {
+			if g.OSImage != version.Image {
+				continue
+			}
+			add(v.failedVersion(*p, g), g.ID, false)
+			add(v.failedSettings(*p, g), g.ID, true)
+			add(v.unfinishedTest(*p, g), g.ID, false)
+		}
+	}
+	return all
+}
+
+// canaries returns the names of the canaries of a version that fulfill a condition, as a host list.
+func canaries(inv *inventory.Inventory, p inventory.Proof, condition func(inventory.Trial, inventory.Canary) bool) string {
+	names := map[string]bool{}
+	for _, t := range p.Trials {
+		for _, c := range t.Canaries {
+			if condition(t, c) {
+				names[nameOf(inv, c)] = true
+			}
+		}
+	}
+	return inventory.CompressHostlist(slices.Sorted(maps.Keys(names)))
+}
+
+// FailedOn returns the host list of the nodes whose failures count against a version, in any group.
+func FailedOn(inv *inventory.Inventory, version string) string {
+	return canaries(inv, inv.Proof(version), func(_ inventory.Trial, c inventory.Canary) bool { return c.Failure.BlamesVersion(c.Failure.Group) })
+}
+
+// FailedWith returns the host list of the canaries that have failed because of the version or the settings that a node runs. It is
+// empty if the node has passed the test of a rollout with them.
+func FailedWith(inv *inventory.Inventory, n *inventory.Node) string {
+	status := nodestate.StatusOf(inv, n)
+	sent, _ := nodestate.SentTo(n, status)
+	runs := inventory.System{Version: nodestate.Version(n, status), Settings: sent.Shared}
+	if a := inv.Attempt(n.ID); a.System == runs && a.Healthy.After(sent.At) {
+		return ""
+	}
+	wasSynced := func(t inventory.Trial) bool {
+		settings := nodeconfig.Compare(inv)
+		return t.Settings == settings.Shared(n) && settings.Need(n) == nodeconfig.Current
+	}
+	return canaries(inv, inv.Proof(runs.Version), func(t inventory.Trial, c inventory.Canary) bool {
+		// The own values of a canary can fail with settings that work for other nodes.
+		blamesSettings := c.Failure.Suspect == inventory.SuspectSettings && !t.Returned
+		return c.Failure.BlamesVersion(n.Group) || (blamesSettings && (t.Settings == runs.Settings || wasSynced(t)))
+	})
+}
+
+// failedVersion returns the warning about a failed version that nodes of a group are still to run, if there is one.
+func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warning {
+	names := canaries(v.inv, p, func(_ inventory.Trial, c inventory.Canary) bool { return c.Failure.BlamesVersion(g.ID) })
+	if names == "" {
+		return none
+	}
+	image, _ := v.inv.OSImageByID(g.OSImage)
+	text := fmt.Sprintf("version %s of osimage '%s' has failed on %s, ", p.Version, image.Name, names)
+	w := finding.New("failed-version", text, finding.Subjects{"version": p.Version, "image": image.Name, "nodes": names})
+	inv := v.aimingAt(p.Version, g)
+	if inv == nil {
+		return v.pinnedNodes(w, p, g)
+	}
+	wanted, _ := inv.WantedVersion(g, nil)
+	isDraft := inv.IsDraft(wanted, g.ID)
+	switch {
+	case g.Version != nil:
+		w.Text += fmt.Sprintf("but the nodes of group '%s' boot it because of its pin", g.Name)
+	case isDraft:
+		w.Text += "and no version is promoted"
+	case wanted.ID == p.Version:
+		w.Text += "but no other version is known to be good, so every node that boots gets it"
+	case p.HasFailed(0) && image.Staged: // each group has its own
+		w.Text += "so other nodes boot the last good version of their group"
+	case p.HasFailed(0):
+		w.Text += "so other nodes boot version " + wanted.ID
+	default:
+		w.Text += fmt.Sprintf("so other nodes of group '%s' boot version %s", g.Name, wanted.ID)
+	}
+	w.Text += ". Build a corrected version"
+	if command := Rollback(inv, g, nil); command != "" {
+		w.Text += ", or roll back"
+		return finding.EndingWith(w, command)
+	}
+	return w
+}
+
+// aimingAt returns the inventory in which a version is the target of a group, or nil. A draft is the target of the next rollout.
+func (v *View) aimingAt(version string, g *inventory.Group) *inventory.Inventory {
+	for _, drafts := range []bool{false, true} {
+		inv := v.inv.Aiming(inventory.Aim{Drafts: drafts})
+		if target, err := inv.TargetVersion(g, nil); err == nil && target.ID == version {
+			return inv
+		}
+	}
+	return nil
+}
+
+// pinnedNodes completes the warning about a failed version for the nodes of a group with a pin, if there are any.
+func (v *View) pinnedNodes(w finding.Warning, p inventory.Proof, g *inventory.Group) finding.Warning {
+	var names []string
+	for n := range v.inv.NodesOf(g.ID) {
+		if n.Version != nil && *n.Version == p.Version && !n.InMaintenance() {
+			names = append(names, n.Name)
+		}
+	}
+	if names == nil {
+		return none
+	}
+	pinned := inventory.CompressHostlist(names)
+	w.Text += "but a pin gives it to " + pinned
+	return finding.EndingWith(w, "luna node set "+pinned+" version=")
+}
+
+// failedSettings returns the warning about the settings of a group that have failed with a version, if there is one.
+func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.Warning {
+	concerns := func(t inventory.Trial, c inventory.Canary) bool {
+		f := c.Failure
+		mayBeSettings := f.Suspect == inventory.SuspectSettings || f.Suspect == ""
+		counts := f.Reason != "" && !f.NoBoot && v.ledger.counts(t, c)
+		return counts && mayBeSettings && v.groupOf(c) == g.ID && !v.hasPassedLater(p.Version, t, c)
+	}
+	var cause, option string // of the last listed canary
+	var isAtHand bool        // luna why can examine the failure
+	list := func(condition func(inventory.Trial, inventory.Canary) bool) string {
+		return canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
+			isListed := concerns(t, c) && condition(t, c)
+			if isListed {
+				cause = nameCause(c.Failure, g)
+				option = checkOption(c.Failure)
+				n, exists := v.inv.NodeByID(c.Node)
+				isAtHand = exists && n.Group == g.ID && !n.InMaintenance()
+			}
+			return isListed
+		})
+	}
+	same := list(func(t inventory.Trial, c inventory.Canary) bool { return v.areUnchanged(t, c, g) })
+	if same != "" {
+		text := fmt.Sprintf("%s have failed on %s, and reach every node that boots", cause, same)
+		w := finding.New("failed-settings", text, finding.Subjects{"group": g.Name, "nodes": same})
+		if !isAtHand {
+			w.Text += ". Correct them, or if the machine was at fault, let another node try them"
+			return finding.EndingWith(w, "luna node redeploy %"+g.Name+" --settings --overrule"+option, finding.Restarts)
+		}
+		return finding.EndingWith(w, "luna why "+same)
+	}
+	changed := list(func(_ inventory.Trial, c inventory.Canary) bool {
+		return v.ledger.isStillBroken(c, g.ID) && !v.areKnownToWork(c.Node)
+	})
+	if changed != "" {
+		text := fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots", cause, changed)
+		w := finding.New("untried-settings", text, finding.Subjects{"group": g.Name, "nodes": changed})
+		nodes, _ := inventory.ExpandHostlist(changed) // valid, because the heads have made it
+		return finding.EndingWith(w, "luna node redeploy "+changed+" --force"+option+SpareDrafts(v.inv, nodes), finding.Restarts)
+	}
+	return none
+}
+
+// groupOf returns the group in which a canary has failed. Earlier formats do not record it.
+func (v *View) groupOf(c inventory.Canary) inventory.ID {
+	if n, exists := v.inv.NodeByID(c.Node); exists && c.Failure.Group == 0 {
+		return n.Group
+	}
+	return c.Failure.Group
+}
+
+// nameCause names the suspect of a failure that may come from the settings of a group.
+func nameCause(f inventory.Failure, g *inventory.Group) string {
+	text := fmt.Sprintf("the settings of group '%s'", g.Name)
+	switch {
+	case f.Suspect == "":
+		return "version " + f.System.Version + " or " + text
+	case f.Changes != "":
+		return text + " (" + f.Changes + ")"
+	}
+	return text
+}
+
+// checkOption returns the option that a rollout needs for a failed canary, or "". The heads do not know the command.
+func checkOption(f inventory.Failure) string {
+	if IsCommand(f.Check) {
+		return " --check 'THE COMMAND THAT HAS FAILED'"
+	}
+	return ""
+}
+
+// hasPassedLater reports whether the settings of a failure have worked with a newer version, or with the one to which the canary has returned.
+func (v *View) hasPassedLater(version string, t inventory.Trial, c inventory.Canary) bool {
+	failed, _ := v.inv.Version(version)
+	last := v.inv.Attempt(c.Node)
+	for other := range v.inv.VersionsOf(failed.Image) {
+		system := inventory.System{Version: other.ID, Settings: t.Settings}
+		later := v.ledger.trial(system)
+		hasPassedTest := c.Failure.Check == "" || slices.Contains(later.Checks, c.Failure.Check)
+		hasReturned := other != failed && last.System == system && last.Healthy.After(c.Failure.At)
+		if (other.Compare(failed) > 0 || hasReturned) && hasPassed(later) && hasPassedTest {
+			return true
+		}
+	}
+	return false
+}
+
+// areUnchanged reports whether a canary would get its failed settings again. Another node stands in for a canary that has left the group.
+func (v *View) areUnchanged(t inventory.Trial, c inventory.Canary, g *inventory.Group) bool {
+	if n, exists := v.inv.NodeByID(c.Node); exists && n.Group == g.ID {
+		own := v.settings.Own(n)
+		return v.settings.Shared(n) == t.Settings && cmp.Or(c.Failure.Own, own) == own
+	}
+	return strings.HasPrefix(t.Settings, nodeconfig.GroupPart(v.settings.Shared(&inventory.Node{Group: g.ID})))
+}
+
+// areKnownToWork reports whether the present settings of a failed node are those with which other nodes have come up.
+func (v *View) areKnownToWork(node inventory.ID) bool {
+	n, _ := v.inv.NodeByID(node)
+	wanted := v.settings.Shared(n)
+	for p := range v.inv.Proofs() {
+		if hasPassed(v.ledger.trial(inventory.System{Version: p.Version, Settings: wanted})) {
+			return true
+		}
+	}
+	failure := v.inv.Attempt(node).Failure
+	for peer := range v.inv.NodesOf(n.Group) {
+		sent, _ := nodestate.SentTo(peer, nodestate.StatusOf(v.inv, peer))
+		if peer.ID != node && sent.Shared == wanted && sent.At.Before(failure.Since) {
+			return true
+		}
+	}
+	return false
+}
+
+// unfinishedTest returns the warning about canaries whose commands have ended without a result, if there are any.
+func (v *View) unfinishedTest(p inventory.Proof, g *inventory.Group) finding.Warning {
+	names := canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
+		isOnlyKexec := c.Minor && t.Returned && c.Failure.Check == ""
+		isOver := c.Failure.Reason != "" || v.ledger.isExcused(c)
+		if isOver || isOnlyKexec || IsBusy(v.inv.Attempt(c.Node), v.ledger.Now) {
+			return false
+		}
+		f, exists := v.facts(nameOf(v.inv, c))
+		if !exists || f.Group != g.ID || f.Wanted.Settings != t.Settings {
+			return false
+		}
+		return f.Wanted.Version == p.Version || v.aimingAt(p.Version, g) != nil
+	})
+	if names == "" {
+		return none
+	}
+	text := fmt.Sprintf("the canary %s had not passed its test with version %s when its command ended. Repeat that command with the same options, or add --overrule", names, p.Version)
+	return finding.New("unfinished-test", text, finding.Subjects{"version": p.Version, "nodes": names})
+}

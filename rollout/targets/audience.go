@@ -1,0 +1,98 @@
+package targets
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/rollout/canary"
+)
+
+// Audience says which groups get a version, and why the other groups of its osimage do not.
+func Audience(inv *inventory.Inventory, v *inventory.ImageVersion) string {
+	return byGroup(inv, v.Image, func(g *inventory.Group) string { return outlook(inv, g, v) })
+}
+
+// Moves says which version each group of an osimage boots after a change.
+func Moves(before, after *inventory.Inventory, image inventory.ID) string {
+	return byGroup(after, image, func(g *inventory.Group) string {
+		is, err := after.WantedVersion(g, nil)
+		if err != nil {
+			return "have no version to boot"
+		}
+		if was, err := before.WantedVersion(g, nil); err == nil && was.ID != is.ID {
+			return "change from version " + was.ID + " to " + is.ID
+		}
+		return "keep version " + is.ID
+	})
+}
+
+// byGroup joins the descriptions of the groups of an osimage. Groups with the same description share it.
+func byGroup(inv *inventory.Inventory, image inventory.ID, describe func(*inventory.Group) string) string {
+	var order []string
+	groups := map[string][]string{}
+	for g := range inv.Groups() {
+		if g.OSImage != image {
+			continue
+		}
+		text := describe(g)
+		if groups[text] == nil {
+			order = append(order, text)
+		}
+		groups[text] = append(groups[text], g.Name)
+	}
+	if order == nil {
+		return "no group uses the osimage yet"
+	}
+	for i, text := range order {
+		order[i] = "nodes of group " + inventory.CompressHostlist(groups[text]) + " " + text
+	}
+	return strings.Join(order, "; ")
+}
+
+func outlook(inv *inventory.Inventory, g *inventory.Group, v *inventory.ImageVersion) string {
+	wanted, err := inv.WantedVersion(g, nil)
+	image, _ := inv.OSImageByID(g.OSImage)
+	switch {
+	case err == nil && wanted.ID == v.ID:
+		return "get it at their next installation"
+	case g.Version != nil:
+		return "stay pinned to version " + *g.Version
+	case err != nil && inv.AwaitsCanary(v, g):
+		return "wait for a promotion: luna osimage promote " + image.Name
+	case err != nil:
+		return "have no version to boot"
+	case inv.AwaitsCanary(v, g):
+		return "keep version " + wanted.ID + " until this one is promoted for them"
+	}
+	return "get version " + wanted.ID
+}
+
+// OfBuild returns who gets a published version as soon as enough heads have it, and a warning if the version before it has failed.
+func OfBuild(inv *inventory.Inventory, version string) (audience, warning string) {
+	v, exists := inv.Version(version)
+	if !exists {
+		return "", ""
+	}
+	fetched := *v
+	fetched.Ready = true
+	tx := inv.Fork()
+	defer tx.Abort()
+	tx.Put(&fetched)
+	audience = Audience(&tx.Inventory, &fetched)
+
+	image, _ := inv.OSImageByID(v.Image)
+	versions := inv.SortedVersions(v.Image)
+	if len(versions) < 2 || versions[0].ID != v.ID {
+		return audience, ""
+	}
+	failedOn := canary.FailedOn(inv, versions[1].ID)
+	if failedOn == "" {
+		return audience, ""
+	}
+	warning = fmt.Sprintf("the build before this one, version %s, has failed on %s. Unless you have corrected the cause, this version has the same fault", versions[1].ID, failedOn)
+	if !image.Staged {
+		warning += ", and nodes that boot get it without a canary. Try it at once with luna node redeploy"
+	}
+	return audience, warning
+}
