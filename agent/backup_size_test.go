@@ -6,10 +6,10 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/backup"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // TestRestoreOfALargeCluster restores more networks than a document can have. In the soak, the backup also has more than

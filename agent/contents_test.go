@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/imagetest"
 	"github.com/clustervision/luna/test/kit"
 )

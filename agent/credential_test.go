@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // journal collects the log of an agent.

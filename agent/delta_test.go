@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/swarm"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // next publishes a version with another root file system.

@@ -15,11 +15,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	miekg "github.com/miekg/dns"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -13,16 +13,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 
-// faultExample has commands that break a rule of package faults.
+// faultExample has commands that break a rule of package settings.
 type faultExample struct {
 	rule     string
 	commands string // separated by "; ". The last command must warn
@@ -101,7 +101,7 @@ func withoutUEFI(v *inventory.ImageVersion) {
 // TestWarningsAppearInStatus: for each rule about stored settings, luna cluster status repeats the warnings of the command.
 func TestWarningsAppearInStatus(t *testing.T) {
 	t.Parallel()
-	for rule := range faults.ByRule(inventory.Empty()) {
+	for rule := range settings.ByRule(inventory.Empty()) {
 		if !slices.ContainsFunc(faultExamples, func(e faultExample) bool { return e.rule == rule }) {
 			t.Errorf("the rule '%s' has no example", rule)
 		}
@@ -142,7 +142,7 @@ func (e faultExample) check(t *testing.T) {
 	if e.problem {
 		section = status.Warnings
 	}
-	found := faults.ByRule(a.head.View())[e.rule]
+	found := settings.ByRule(a.head.View())[e.rule]
 	if len(found) == 0 {
 		t.Errorf("the example does not break the rule:\n%s", printed)
 	}

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // TestFilesInThePlan verifies who gets a secret file, and that a head without a quorum renders the files.

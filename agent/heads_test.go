@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // timeout bounds a wait on a busy machine.

@@ -100,7 +100,7 @@ func (u unjoined) Fresh(context.Context) error { return membership.ErrUnjoined()
 func (u unjoined) Self(context.Context) (api.HeadStatus, error) {
 	return api.HeadStatus{
 		Name: u.cfg.Name, Version: u.cfg.Version, Format: inventory.FormatVersion,
-		Warnings: []string{}, Progress: map[string]nodestate.Progress{}, Booting: []string{}, Voters: []string{},
+		Warnings: []string{}, Progress: map[string]state.Progress{}, Booting: []string{}, Voters: []string{},
 	}, nil
 }
 

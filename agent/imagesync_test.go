@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // TestOSImageSync: the command waits for the newest version that is not withdrawn, and not for a witness.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/internal/soak"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // TestLeaderDiesAfterJoin kills the leader as soon as the join of the third head has returned. A seed selects the

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // TestExportStaysValid verifies that a head refuses valid changes with an invalid sum, and applies its export afterwards. The

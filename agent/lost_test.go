@@ -19,10 +19,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/swarm"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 

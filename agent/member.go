@@ -51,7 +51,7 @@ type member struct {
 	console  *console.Console
 	doctor   *doctor.Doctor
 	reporter *status.Reporter
-	nodes    *nodes.Server // nil on a witness
+	nodes    *bootserver.Server // nil on a witness
 	logins   *power.Logins
 	power    *power.Controller
 	page     *web.Page
@@ -154,7 +154,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	registry := metrics.New(m.mesh, reporter, m.events, m.images.Sent)
 	redeployments := redeploy.New(m.mesh, m.images.Files)
 	if !cfg.Witness {
-		m.nodes = nodes.New(m.mesh, m.images, m.logins, m.switches, m.events, registry, m.serveNodes)
+		m.nodes = bootserver.New(m.mesh, m.images, m.logins, m.switches, m.events, registry, m.serveNodes)
 		redeployments.Sent = m.nodes.RecordSent
 	}
 	leader.Register(m.mesh, reporter)

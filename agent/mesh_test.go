@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
 	_ "github.com/clustervision/luna/internal/isolated"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 

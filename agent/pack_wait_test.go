@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/cli"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // backgroundCommand is a running luna.

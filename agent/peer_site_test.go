@@ -12,11 +12,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/templates"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // importedSite is a cluster with a built osimage compute, and a head at 10.97.0.1/16.
@@ -88,7 +88,7 @@ func (s importedSite) installs(name, want string) {
 	routes = slices.DeleteFunc(routes, func(route string) bool { return strings.HasPrefix(route, "BOOTIF:127.") })
 	servers = slices.DeleteFunc(servers, netip.Addr.IsLoopback)
 	got := fmt.Sprintln(plan.Hostname, plan.MAC, routes, "DNS", servers, search, "NTP", plan.TimeServers)
-	setup, problems := render.New(inv).Setup(n)
+	setup, problems := templates.New(inv).Setup(n)
 	for _, f := range setup.Files {
 		got += strings.TrimSpace(f.Path+": "+f.Link+string(f.Content)) + "\n"
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // TestImportFromPeers verifies that a head accepts the converted samples, and that a second import changes nothing.

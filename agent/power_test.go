@@ -12,12 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 )
@@ -104,7 +104,7 @@ func TestPowerOnDuringABoot(t *testing.T) {
 	h.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: installed}}})
 	power(t, h.Client, "node001", api.PowerRequest{Do: "on"})
 	states, err := h.Client.States(t.Context(), "node001")
-	if err != nil || states[0].State != nodestate.Booted {
+	if err != nil || states[0].State != state.Booted {
 		t.Errorf("%+v, %v", states, err)
 	}
 }
@@ -201,7 +201,7 @@ func TestPowerWithPasswords(t *testing.T) {
 	h.Do(t, kit.ChangeBMCSetup{Name: "own", Password: &third})
 	check("after a report", "node001 off")
 
-	for _, c := range [][2]string{{"off", nodestate.Off}, {"on", nodestate.Booting}} { // both states are no problem
+	for _, c := range [][2]string{{"off", state.Off}, {"on", state.Booting}} { // both states are no problem
 		do, want := c[0], c[1]
 		power(t, olga, "node001", api.PowerRequest{Do: do})
 		states, err := olga.States(t.Context(), "node001")

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // TestReadiness: an unjoined head, a current head and a head without a leader are ready, with different texts.

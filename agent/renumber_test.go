@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // awaitAddresses waits until the inventory and the Raft configuration of each head have the addresses on which the heads listen.

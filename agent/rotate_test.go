@@ -13,12 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 

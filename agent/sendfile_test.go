@@ -15,9 +15,9 @@ import (
 
 	"github.com/cavaliergopher/cpio"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // TestSendfile pauses each kind of download from a head. The head must then wait in sendfile, below all wrappers of the response

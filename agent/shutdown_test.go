@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 )
 
@@ -29,7 +29,7 @@ func TestShutdown(t *testing.T) {
 	isOff := func(node string) bool {
 		states, err := h.Client.States(t.Context(), node)
 		noError(t, err)
-		return states[0].State == nodestate.Off
+		return states[0].State == state.Off
 	}
 
 	ping := func(up bool) {

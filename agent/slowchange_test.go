@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // TestSlowChange verifies that a client of every head gets the result of a change that takes longer than the timeouts

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 
@@ -84,12 +84,12 @@ func TestStatusListsProblems(t *testing.T) {
 	}
 	states, err := h.Client.States(t.Context(), "node002")
 	noError(t, err)
-	if len(states) != 1 || states[0].State != nodestate.Failed || states[0].Reason != "no disk" {
+	if len(states) != 1 || states[0].State != state.Failed || states[0].Reason != "no disk" {
 		t.Errorf("states: %+v", states)
 	}
 	brief, err := h.Client.BriefStates(t.Context(), "")
 	noError(t, err)
-	if len(brief) != 2 || brief[0].State != nodestate.New || brief[1].State != nodestate.Failed {
+	if len(brief) != 2 || brief[0].State != state.New || brief[1].State != state.Failed {
 		t.Errorf("brief states: %+v", brief)
 	}
 	n, err := h.Client.Node(t.Context(), "node002")

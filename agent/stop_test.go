@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/agent"
-	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // TestStopDuringStart verifies that Run releases the ports, also with a cancelled context.

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // stolen is the useful content of a stolen data directory.

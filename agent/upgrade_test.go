@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent"
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/agent/membership"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // unfinishedUpgrade returns the heads of a cluster with an old format. h3 has not started yet.

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 
@@ -23,7 +23,7 @@ func TestWaitIsExplained(t *testing.T) {
 		"nodes": {"n1": {"group": "g", "mac": "52:54:00:00:00:01"}, "n2": {"group": "g", "mac": "52:54:00:00:00:02"}}}`)})
 	for n := range h.View().Nodes() {
 		report(t, h, n, plan.Report{Stage: plan.StageSuccess})
-		h.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: n.Name, Status: nodestate.Ping(true, time.Now().UTC())}}})
+		h.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: n.Name, Status: state.Ping(true, time.Now().UTC())}}})
 	}
 	a := administrator{t, h}
 	says := func(line, want string) {

@@ -13,9 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 
@@ -72,7 +73,7 @@ func TestWebPageOfLargeCluster(t *testing.T) {
 	addNodes(t, heads[0], "node001")
 	heads[0].Do(t, inventory.Apply{Document: kit.Document(`{"networks": {"large": {"network": "10.64.0.0/16"}},
 		"groups": {"large": {"osimage": "compute", "interfaces": {"BOOTIF": {"4": "large"}}}}}`)})
-	names, err := inventory.ExpandHostlist("n[0001-1000]")
+	names, err := hostlist.Expand("n[0001-1000]")
 	noError(t, err)
 	heads[0].Do(t, kit.AddNodes{Group: "large", Names: names})
 	link, err := heads[0].Client.WebLink(t.Context())

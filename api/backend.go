@@ -40,7 +40,7 @@ type Backend interface {
 	TreeBackend
 	TurnBackend
 	UploadBackend
-	nodesync.Recorder
+	filesync.Recorder
 	MetricsBackend
 }
 
@@ -85,27 +85,27 @@ type Applied struct {
 
 // HeadStatus is the status of a head, as reported by the head.
 type HeadStatus struct {
-	Name         string                        `json:"name"`
-	Member       bool                          `json:"member" doc:"the head belongs to a cluster; false before luna cluster init or luna join"`
-	Version      string                        `json:"version" doc:"release of Luna"`
-	Leader       string                        `json:"leader" doc:"name of the leader; empty if the head knows no leader"`
-	AppliedIndex uint64                        `json:"applied_index" doc:"index of the last Raft log entry in the inventory of the head"`
-	CommitIndex  uint64                        `json:"commit_index" doc:"index of the last Raft log entry known to be committed"`
-	SyncedIndex  uint64                        `json:"synced_index" doc:"up to this index, the applied Raft log entries survive a power failure"`
-	Warnings     []string                      `json:"warnings" doc:"problems of the head, one text for each"`
-	Findings     []finding.Warning             `json:"findings,omitempty" doc:"the warnings with their codes"`
-	Progress     map[string]nodestate.Progress `json:"progress" doc:"running downloads by the name of the node; only nodes reporting to the head"`
-	Format       int                           `json:"format" doc:"newest Raft log format supported by the head"`
-	CutOff       float64                       `json:"cut_off" doc:"seconds since the last contact with a leader; 0 while the head has contact"`
-	Transfers    int                           `json:"transfers" doc:"number of running downloads from the head"`
-	Booting      []string                      `json:"booting" doc:"nodes booting from the head at this moment"`
-	Voters       []string                      `json:"voters" doc:"names of the heads with a vote, as known to the head"`
-	Time         time.Time                     `json:"time" doc:"clock of the head when the answer was sent"`
-	Disks        []Disk                        `json:"disks" doc:"file systems with the data and the images of the head"`
-	Machines     []Machine                     `json:"machines,omitempty" doc:"unknown machines that have sent DHCP requests to the head"`
-	KeyStep      uint64                        `json:"key_step" doc:"number of the last completed step of a key rotation"`
-	Checksum     string                        `json:"checksum,omitempty" doc:"checksum of the state at applied_index"`
-	Diverged     bool                          `json:"diverged,omitempty" doc:"the state of the head differs from the state of the other heads; a warning has the remedy"`
+	Name         string                    `json:"name"`
+	Member       bool                      `json:"member" doc:"the head belongs to a cluster; false before luna cluster init or luna join"`
+	Version      string                    `json:"version" doc:"release of Luna"`
+	Leader       string                    `json:"leader" doc:"name of the leader; empty if the head knows no leader"`
+	AppliedIndex uint64                    `json:"applied_index" doc:"index of the last Raft log entry in the inventory of the head"`
+	CommitIndex  uint64                    `json:"commit_index" doc:"index of the last Raft log entry known to be committed"`
+	SyncedIndex  uint64                    `json:"synced_index" doc:"up to this index, the applied Raft log entries survive a power failure"`
+	Warnings     []string                  `json:"warnings" doc:"problems of the head, one text for each"`
+	Findings     []finding.Warning         `json:"findings,omitempty" doc:"the warnings with their codes"`
+	Progress     map[string]state.Progress `json:"progress" doc:"running downloads by the name of the node; only nodes reporting to the head"`
+	Format       int                       `json:"format" doc:"newest Raft log format supported by the head"`
+	CutOff       float64                   `json:"cut_off" doc:"seconds since the last contact with a leader; 0 while the head has contact"`
+	Transfers    int                       `json:"transfers" doc:"number of running downloads from the head"`
+	Booting      []string                  `json:"booting" doc:"nodes booting from the head at this moment"`
+	Voters       []string                  `json:"voters" doc:"names of the heads with a vote, as known to the head"`
+	Time         time.Time                 `json:"time" doc:"clock of the head when the answer was sent"`
+	Disks        []Disk                    `json:"disks" doc:"file systems with the data and the images of the head"`
+	Machines     []Machine                 `json:"machines,omitempty" doc:"unknown machines that have sent DHCP requests to the head"`
+	KeyStep      uint64                    `json:"key_step" doc:"number of the last completed step of a key rotation"`
+	Checksum     string                    `json:"checksum,omitempty" doc:"checksum of the state at applied_index"`
+	Diverged     bool                      `json:"diverged,omitempty" doc:"the state of the head differs from the state of the other heads; a warning has the remedy"`
 }
 
 // Machine is an unknown machine: a machine that has sent DHCP requests, and whose MAC address belongs to no node.
@@ -259,7 +259,7 @@ type NodeCounts struct {
 const NodeMaintenance = "maintenance"
 
 // CountsAs returns the state of a node for counts and summaries.
-func CountsAs(s nodestate.NodeState) string {
+func CountsAs(s state.NodeState) string {
 	if s.Maintenance != "" {
 		return NodeMaintenance
 	}
@@ -267,32 +267,32 @@ func CountsAs(s nodestate.NodeState) string {
 }
 
 // CountedStates are the possible results of [CountsAs], the most urgent first.
-var CountedStates = append(slices.Clone(nodestate.All), NodeMaintenance)
+var CountedStates = append(slices.Clone(state.All), NodeMaintenance)
 
 // Counter returns the counter of a state, or nil for an unknown state.
-func (c *NodeCounts) Counter(state string) *int {
-	switch state {
-	case nodestate.Up:
+func (c *NodeCounts) Counter(nodeState string) *int {
+	switch nodeState {
+	case state.Up:
 		return &c.Up
-	case nodestate.Booted:
+	case state.Booted:
 		return &c.Booted
-	case nodestate.Booting:
+	case state.Booting:
 		return &c.Booting
-	case nodestate.Failed:
+	case state.Failed:
 		return &c.Failed
-	case nodestate.Looping:
+	case state.Looping:
 		return &c.Looping
-	case nodestate.Stalled:
+	case state.Stalled:
 		return &c.Stalled
-	case nodestate.Down:
+	case state.Down:
 		return &c.Down
-	case nodestate.Off:
+	case state.Off:
 		return &c.Off
-	case nodestate.Service:
+	case state.Service:
 		return &c.Service
-	case nodestate.Netboot:
+	case state.Netboot:
 		return &c.Netboot
-	case nodestate.New:
+	case state.New:
 		return &c.Silent
 	case NodeMaintenance:
 		return &c.Maintenance
@@ -417,7 +417,7 @@ type JobEvent struct {
 	Error   *inventory.Error     `json:"error,omitempty" doc:"reason of the failure, in the last event"`
 	Nodes   []string             `json:"nodes,omitempty" doc:"all nodes of a power command or a sync, in the first event"`
 	Power   *PowerResult         `json:"power,omitempty" doc:"result of one node"`
-	Sync    *nodesync.SyncResult `json:"sync,omitempty" doc:"result of one node in a sync"`
+	Sync    *filesync.SyncResult `json:"sync,omitempty" doc:"result of one node in a sync"`
 	Test    *TestReport          `json:"test,omitempty" doc:"result of the test of a version"`
 }
 

@@ -334,8 +334,8 @@ func (c *Client) Node(ctx context.Context, name string) (Node, error) {
 }
 
 // States returns the present states of the nodes in a selection. An empty selection means all nodes.
-func (c *Client) States(ctx context.Context, names string) ([]nodestate.NodeState, error) {
-	return fetch[[]nodestate.NodeState](ctx, c, "GET", "/v1/states?names="+url.QueryEscape(names), nil)
+func (c *Client) States(ctx context.Context, names string) ([]state.NodeState, error) {
+	return fetch[[]state.NodeState](ctx, c, "GET", "/v1/states?names="+url.QueryEscape(names), nil)
 }
 
 // KnownHosts returns the SSH host keys of the nodes in both the group and the selection. An empty group or

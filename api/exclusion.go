@@ -33,7 +33,7 @@ func selectionOf(r *http.Request) string {
 // unknownExclusions returns the excluded names that no node has. Such a name is probably mistyped, but is no error, because scripts
 // may exclude deleted nodes. An unknown group or tag, and a pattern or an address without a node, are errors of the selection.
 func unknownExclusions(inv *inventory.Inventory, list string) (unknown []string) {
-	terms := selection.Excluded(list)
+	terms := hostlist.Excluded(list)
 	if terms == nil {
 		return nil
 	}
@@ -53,7 +53,7 @@ func unknownExclusions(inv *inventory.Inventory, list string) (unknown []string)
 }
 
 func excludesNothing(names []string) string {
-	return selection.ExcludesNothing(inventory.CompressHostlist(names), len(names))
+	return hostlist.ExcludesNothing(hostlist.Compress(names), len(names))
 }
 
 // exclusionKey has the warning that the body of the answer repeats, if it has a list of warnings.
@@ -71,7 +71,7 @@ func checkingExclusions(do http.HandlerFunc) http.HandlerFunc {
 		unknown := unknownExclusions(backend(r.Context()).View(), list)
 		if len(unknown) > 0 {
 			text := excludesNothing(unknown)
-			w.Header().Set(WarningHeader, selection.UnknownExclusion+": "+text)
+			w.Header().Set(WarningHeader, hostlist.UnknownExclusion+": "+text)
 			r = r.WithContext(context.WithValue(r.Context(), exclusionKey{}, text))
 		}
 		do(w, r)

@@ -130,7 +130,7 @@ type servedHead struct {
 
 	followers atomic.Int64 // clients that follow events
 	undos     undoChecks
-	renderers render.Cache
+	renderers templates.Cache
 	recent    sync.Map // key to *recentAnswer: see recently
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/templates"
 )
 
@@ -16,7 +17,7 @@ func lostFiles(before, after *inventory.Inventory) []string {
 	if before.Count("file") == 0 {
 		return nil
 	}
-	moved := render.Moved(before, after)
+	moved := templates.Moved(before, after)
 	variables := aboutNodes(lostVariables(before, after), "will lose")
 	if len(moved) == 0 {
 		return variables
@@ -24,7 +25,7 @@ func lostFiles(before, after *inventory.Inventory) []string {
 	losers := map[string][]string{}
 	for _, n := range moved {
 		var names []string
-		for _, f := range render.Lost(before, after, n) {
+		for _, f := range templates.Lost(before, after, n) {
 			names = append(names, f.Name)
 		}
 		if names != nil {
@@ -44,9 +45,9 @@ func lostVariables(before, after *inventory.Inventory) map[string][]string {
 	found := map[string][]string{}
 	readers := map[string]string{}
 	for _, n := range nodes {
-		for _, name := range render.LostVariables(before, after, n) {
+		for _, name := range templates.LostVariables(before, after, n) {
 			if _, isKnown := readers[name]; !isKnown {
-				readers[name] = plural.List(render.TemplatesWith(after, name))
+				readers[name] = plural.List(templates.TemplatesWith(after, name))
 			}
 			if readers[name] != "" {
 				text := "the variable " + name + ", which occurs in " + readers[name]
@@ -62,14 +63,14 @@ func hiddenFiles(before, after *inventory.Inventory) (texts []string) {
 	if before.Revision("file") == after.Revision("file") {
 		return nil
 	}
-	members := render.NodesByScope(after)
+	members := templates.NodesByScope(after)
 	for f := range after.Files() {
 		if old, existed := before.File(f.Name); existed && old.Content == f.Content {
 			continue
 		}
 		scope, _ := inventory.SplitFileName(f.Name)
 		nodes := members[scope]
-		if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n *inventory.Node) bool { return render.Gets(after, n, f) }) {
+		if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n *inventory.Node) bool { return templates.Gets(after, n, f) }) {
 			texts = append(texts, fmt.Sprintf("no node gets file '%s', because each has a more specific one at this path: see `luna file list --node %s`", f.Name, nodes[0].Name))
 		}
 	}
@@ -79,7 +80,7 @@ func hiddenFiles(before, after *inventory.Inventory) (texts []string) {
 // unlisted returns the nodes that leave a selection in a template without entering another one, by the place of the selection.
 func unlisted(before, after *inventory.Inventory, moved []*inventory.Node) map[string][]string {
 	found := map[string][]string{}
-	r := render.New(after)
+	r := templates.New(after)
 	for f := range after.Files() {
 		left, entered := map[string]bool{}, map[string]bool{}
 		for _, selection := range r.Selections(f) {
@@ -129,8 +130,8 @@ func aboutNodes(nodes map[string][]string, verb string) (sentences []string) {
 }
 
 func shortHostlist(names []string) string {
-	slices.SortFunc(names, inventory.Natural)
-	if list := inventory.CompressHostlist(names); len(list) <= maxSelection {
+	slices.SortFunc(names, hostlist.Natural)
+	if list := hostlist.Compress(names); len(list) <= maxSelection {
 		return list
 	}
 	return fmt.Sprintf("%s and %d more nodes", names[0], len(names)-1)

@@ -8,9 +8,10 @@ import (
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/history"
-	"github.com/clustervision/luna/node/present"
 	"github.com/clustervision/luna/node/state"
+
 	"github.com/clustervision/luna/rollout/canary"
 	"github.com/clustervision/luna/rollout/outdated"
 )
@@ -190,16 +191,16 @@ type Node struct {
 
 // The values of the field Settings of a Node and a NodeState.
 const (
-	SettingsCurrent   = string(nodeconfig.Current)
-	SettingsSync      = string(nodeconfig.Sync)
-	SettingsRestart   = string(nodeconfig.Restart)
-	SettingsReinstall = string(nodeconfig.Reinstall)
-	SettingsUnknown   = string(nodeconfig.Unknown)
-	SettingsUnchecked = string(nodeconfig.Unchecked)
+	SettingsCurrent   = string(outdated.Current)
+	SettingsSync      = string(outdated.Sync)
+	SettingsRestart   = string(outdated.Restart)
+	SettingsReinstall = string(outdated.Reinstall)
+	SettingsUnknown   = string(outdated.Unknown)
+	SettingsUnchecked = string(outdated.Unchecked)
 )
 
 // IsOutdated reports whether a node is known to lack its wanted version or a setting.
-func IsOutdated(s nodestate.NodeState) bool {
+func IsOutdated(s state.NodeState) bool {
 	return s.Outdated || slices.Contains([]string{SettingsSync, SettingsRestart, SettingsReinstall}, s.Settings)
 }
 
@@ -212,7 +213,7 @@ type Initrd struct {
 // initrdOf returns the initrd for the next boot of a node, or nil if the node has no wanted version.
 func initrdOf(inv *inventory.Inventory, n *inventory.Node) *Initrd {
 	if entry, ok := inv.NextNetboot(n); ok {
-		return &Initrd{Kind: bootpath.None, Reason: "the node boots netboot entry " + entry.Name}
+		return &Initrd{Kind: method.None, Reason: "the node boots netboot entry " + entry.Name}
 	}
 	g, ok := inv.GroupByID(n.Group)
 	if !ok {
@@ -222,7 +223,7 @@ func initrdOf(inv *inventory.Inventory, n *inventory.Node) *Initrd {
 	if err != nil {
 		return nil
 	}
-	path := bootpath.Of(inv, n, v)
+	path := method.Of(inv, n, v)
 	return &Initrd{Kind: path.Initrd, Reason: path.Reason}
 }
 
@@ -308,8 +309,8 @@ func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
 		w := Version{
 			ID: v.ID, Created: v.Created, KernVer: v.KernVer, Arch: v.Arch, UnpackedSize: v.UnpackedSize, SHA256: v.Root.SHA256,
 			State: VersionReplicating, Heads: []string{}, OldInitrd: !v.TokenInInitrd, Serial: v.Serial, PackedBy: v.PackedBy,
-			PinnedGroups: inventory.CompressHostlist(use.Groups), PinnedNodes: inventory.CompressHostlist(use.Nodes),
-			Running: inventory.CompressHostlist(use.Running), Outdated: inventory.CompressHostlist(use.Outdated),
+			PinnedGroups: hostlist.Compress(use.Groups), PinnedNodes: hostlist.Compress(use.Nodes),
+			Running: hostlist.Compress(use.Running), Outdated: hostlist.Compress(use.Outdated),
 		}
 		for _, a := range v.Artifacts() {
 			w.Size += a.Size
@@ -399,9 +400,9 @@ func groupOf(inv *inventory.Inventory, g *inventory.Group) Group {
 type nodeRenderer struct {
 	inv    *inventory.Inventory
 	groups map[inventory.ID]*groupOfNodes
-	wanted boothistory.Wanted
+	wanted history.Wanted
 
-	settings *nodeconfig.Comparison
+	settings *outdated.Comparison
 }
 
 // groupOfNodes has the common data of a group's nodes.
@@ -412,7 +413,7 @@ type groupOfNodes struct {
 }
 
 func newNodeRenderer(inv *inventory.Inventory) *nodeRenderer {
-	return &nodeRenderer{inv, map[inventory.ID]*groupOfNodes{}, boothistory.NewWanted(inv), nodeconfig.Compare(inv)}
+	return &nodeRenderer{inv, map[inventory.ID]*groupOfNodes{}, history.NewWanted(inv), outdated.Compare(inv)}
 }
 
 func (r *nodeRenderer) group(id inventory.ID) *groupOfNodes {
@@ -438,7 +439,7 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 	}
 	out.OtherMACs = append([]inventory.MAC{}, n.OtherMACs...)
 	out.BMCPassword = masked(n.BMCPassword, false) // only an export has the password
-	out.BMC = present.BMCFacts(r.inv, n, r.inv.Redfish(n.ID).Facts)
+	out.BMC = state.BMCFacts(r.inv, n, r.inv.Redfish(n.ID).Facts)
 	out.Disks = disksOf(r.inv, n, g.disks)
 	out.Netboot = nameOf(r.inv.NetbootByID(n.Netboot))
 	out.NetbootOnce = nameOf(r.inv.NetbootByID(n.NetbootOnce))
@@ -457,8 +458,8 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 		out.Status = &Status{Stage: s.Stage, Time: s.Time, Head: s.Head, Failed: s.Failed, Message: s.Message, Problems: s.Problems}
 		out.Settings = string(r.settings.Need(n))
 		out.Restored = s.Restored
-		mayBeUnknown := r.inv.BootsLocally(n) || boothistory.InLocalBoot(n, s) || boothistory.Netboot(s) != ""
-		if version := boothistory.Version(n, s); version != "" || mayBeUnknown {
+		mayBeUnknown := r.inv.BootsLocally(n) || history.InLocalBoot(n, s) || history.Netboot(s) != ""
+		if version := history.Version(n, s); version != "" || mayBeUnknown {
 			out.OSImageVersion = version
 		}
 	}

@@ -5,10 +5,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/hardware"
 	"github.com/clustervision/luna/node/history"
-	"github.com/clustervision/luna/node/present"
 	"github.com/clustervision/luna/node/state"
+
 	"github.com/clustervision/luna/node/templates"
 )
 
@@ -24,16 +25,16 @@ type GroupProgress struct {
 }
 
 // isStarting reports whether a node starts its system. Later, a node without an answer probably has a firewall.
-func isStarting(s nodestate.NodeState, now time.Time) bool {
-	return s.State == nodestate.Booted && now.Sub(s.Since) <= recentBoot
+func isStarting(s state.NodeState, now time.Time) bool {
+	return s.State == state.Booted && now.Sub(s.Since) <= recentBoot
 }
 
-func isProblem(state string) bool {
-	return state == nodestate.Failed || state == nodestate.Looping || state == nodestate.Stalled || state == nodestate.Down
+func isProblem(nodeState string) bool {
+	return nodeState == state.Failed || nodeState == state.Looping || nodeState == state.Stalled || nodeState == state.Down
 }
 
-func progressOf(inv *inventory.Inventory, states []nodestate.NodeState, now time.Time) (all []GroupProgress) {
-	wanted := boothistory.NewWanted(inv)
+func progressOf(inv *inventory.Inventory, states []state.NodeState, now time.Time) (all []GroupProgress) {
+	wanted := history.NewWanted(inv)
 	groups := map[inventory.ID]*GroupProgress{}
 	for _, s := range states {
 		n, ok := inv.Node(s.Name)
@@ -48,11 +49,11 @@ func progressOf(inv *inventory.Inventory, states []nodestate.NodeState, now time
 	for _, g := range groups {
 		all = append(all, *g)
 	}
-	slices.SortFunc(all, func(a, b GroupProgress) int { return inventory.Natural(a.Group, b.Group) })
+	slices.SortFunc(all, func(a, b GroupProgress) int { return hostlist.Natural(a.Group, b.Group) })
 	return all
 }
 
-func (g *GroupProgress) count(s nodestate.NodeState, wanted string, now time.Time) {
+func (g *GroupProgress) count(s state.NodeState, wanted string, now time.Time) {
 	g.Nodes++
 	if wanted != "" && !slices.Contains(g.Wanted, wanted) {
 		g.Wanted = append(g.Wanted, wanted)
@@ -61,9 +62,9 @@ func (g *GroupProgress) count(s nodestate.NodeState, wanted string, now time.Tim
 	case s.Maintenance != "":
 	case isProblem(s.State):
 		g.Problems++
-	case s.State == nodestate.Booting || isStarting(s, now):
+	case s.State == state.Booting || isStarting(s, now):
 		g.Booting++
-	case s.State != nodestate.Up && s.State != nodestate.Booted:
+	case s.State != state.Up && s.State != state.Booted:
 	case IsOutdated(s):
 		g.Outdated++
 	case wanted != "" && s.Version == wanted:
@@ -80,11 +81,11 @@ type NodeOverview struct {
 
 func nodeOverviewOf(inv *inventory.Inventory, n *inventory.Node) NodeOverview {
 	o := NodeOverview{Files: []FileInfo{}}
-	if record, ok := present.Hardware(inv, n); ok {
+	if record, ok := state.Hardware(inv, n); ok {
 		o.Hardware = hardware.Facts(record.Hardware)
 		o.Comparison = hardware.Compare(inv, []*inventory.Node{n})
 	}
-	for _, f := range render.FilesOf(inv, n) {
+	for _, f := range templates.FilesOf(inv, n) {
 		o.Files = append(o.Files, fileInfoOf(f))
 	}
 	return o

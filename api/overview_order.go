@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // rowColumn is a column by which a [NodeTable] can be sorted.
@@ -14,9 +14,9 @@ type rowColumn struct {
 }
 
 var rowColumns = map[string]rowColumn{
-	"name":    {compare: func(a, b *NodeRow) int { return inventory.Natural(a.Name, b.Name) }},
-	"group":   {compare: func(a, b *NodeRow) int { return inventory.Natural(a.Group, b.Group) }},
-	"osimage": {compare: func(a, b *NodeRow) int { return inventory.Natural(a.OSImage, b.OSImage) }},
+	"name":    {compare: func(a, b *NodeRow) int { return hostlist.Natural(a.Name, b.Name) }},
+	"group":   {compare: func(a, b *NodeRow) int { return hostlist.Natural(a.Group, b.Group) }},
+	"osimage": {compare: func(a, b *NodeRow) int { return hostlist.Natural(a.OSImage, b.OSImage) }},
 	"state": {compare: func(a, b *NodeRow) int {
 		return slices.Index(CountedStates, a.State) - slices.Index(CountedStates, b.State)
 	}},
@@ -33,11 +33,11 @@ var rowColumns = map[string]rowColumn{
 		isEmpty: func(r *NodeRow) bool { return len(r.MACs) == 0 },
 	},
 	"tags": {
-		compare: func(a, b *NodeRow) int { return slices.CompareFunc(a.Tags, b.Tags, inventory.Natural) },
+		compare: func(a, b *NodeRow) int { return slices.CompareFunc(a.Tags, b.Tags, hostlist.Natural) },
 		isEmpty: func(r *NodeRow) bool { return len(r.Tags) == 0 },
 	},
 	"comment": {
-		compare: func(a, b *NodeRow) int { return inventory.Natural(a.Comment, b.Comment) },
+		compare: func(a, b *NodeRow) int { return hostlist.Natural(a.Comment, b.Comment) },
 		isEmpty: func(r *NodeRow) bool { return r.Comment == "" },
 	},
 }
@@ -61,6 +61,6 @@ func (c rowColumn) order(descending bool) func(a, b *NodeRow) int {
 		case c.hasValue(b):
 			return 1
 		}
-		return inventory.Natural(a.Name, b.Name)
+		return hostlist.Natural(a.Name, b.Name)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // searchTerm matches a term of a search. Blanks and commas separate the terms, except in the brackets of a hostlist.
@@ -78,8 +79,8 @@ func subnetTest(subnet netip.Prefix) rowTest {
 	}
 }
 
-func hostlistTest(hostlist string) (rowTest, error) {
-	names, err := inventory.ExpandHostlist(hostlist)
+func hostlistTest(list string) (rowTest, error) {
+	names, err := hostlist.Expand(list)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 )
 
@@ -67,7 +68,7 @@ func (s *server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[NodeTa
 	return &body[NodeTable]{table}, err
 }
 
-func nodeRowsOf(inv *inventory.Inventory, states []nodestate.NodeState) []NodeRow {
+func nodeRowsOf(inv *inventory.Inventory, states []state.NodeState) []NodeRow {
 	renderer := newNodeRenderer(inv)
 	rows := make([]NodeRow, 0, len(states))
 	for _, s := range states {
@@ -154,6 +155,6 @@ func (q *nodeTableQuery) table(rows []NodeRow) (NodeTable, error) {
 func filterChoices(values map[string]bool) []string {
 	delete(values, "")
 	names := slices.AppendSeq([]string{}, maps.Keys(values))
-	slices.SortFunc(names, inventory.Natural)
+	slices.SortFunc(names, hostlist.Natural)
 	return names
 }

@@ -22,16 +22,16 @@ func TestOverview(t *testing.T) {
 			t.Fatal(err, r.Error)
 		}
 	}
-	slow := nodestate.NodeState{Name: "node003", State: nodestate.Booting, Stage: "install.download", Since: now.Add(-time.Hour)}
-	states := []nodestate.NodeState{
-		{Name: "node001", State: nodestate.Up, Since: now.Add(-time.Minute)},
-		{Name: "node002", State: nodestate.Failed, Stage: "install.partscript"},
+	slow := state.NodeState{Name: "node003", State: state.Booting, Stage: "install.download", Since: now.Add(-time.Hour)}
+	states := []state.NodeState{
+		{Name: "node001", State: state.Up, Since: now.Add(-time.Minute)},
+		{Name: "node002", State: state.Failed, Stage: "install.partscript"},
 		slow,
-		{Name: "node004", State: nodestate.Up, Since: now.Add(-time.Hour)},
-		{Name: "deleted", State: nodestate.Up},
+		{Name: "node004", State: state.Up, Since: now.Add(-time.Hour)},
+		{Name: "deleted", State: state.Up},
 	}
 	want := Overview{
-		Time: now, Total: 4, Counts: map[string]int{nodestate.Up: 2, nodestate.Failed: 1, nodestate.Booting: 1}, Slowest: []nodestate.NodeState{slow},
+		Time: now, Total: 4, Counts: map[string]int{state.Up: 2, state.Failed: 1, state.Booting: 1}, Slowest: []state.NodeState{slow},
 		Booting: 3, Stages: map[string]int{"node.up": 1, "install.partscript": 1, "install.download": 1},
 	}
 	for by, rows := range map[string][]OverviewRow{

@@ -124,30 +124,30 @@ func (*fullHead) Fresh(context.Context) error { return nil }
 func (*fullHead) Prepare(_ context.Context, c inventory.Command) (inventory.Command, error) {
 	return c, nil
 }
-func (*fullHead) Notices(inventory.Command) []string                     { return nil }
-func (*fullHead) Self(context.Context) (HeadStatus, error)               { return HeadStatus{}, nil }
-func (*fullHead) Heads(context.Context) ([]Head, error)                  { return nil, nil }
-func (*fullHead) Status(context.Context) (ClusterStatus, error)          { return ClusterStatus{}, nil }
-func (*fullHead) Safe(context.Context, string) (Safety, error)           { return Safety{}, nil }
-func (*fullHead) Rotation(context.Context) (Rotation, error)             { return Rotation{}, nil }
-func (*fullHead) Machines(context.Context) []Machine                     { return nil }
-func (*fullHead) States(context.Context, []string) []nodestate.NodeState { return nil }
-func (*fullHead) Kernels(string) ([]string, error)                       { return nil, nil }
-func (*fullHead) KnownHosts([]*inventory.Node) KnownHosts                { return KnownHosts{} }
-func (*fullHead) Zones(context.Context, bool) (Exported, error)          { return Exported{}, nil }
-func (*fullHead) Backup(context.Context) ([]byte, error)                 { return []byte(secret), nil }
-func (*fullHead) Script(*inventory.Node, string) (string, error)         { return secret, nil }
-func (*fullHead) ReadIndex(context.Context) (uint64, error)              { return 0, nil }
-func (*fullHead) Metrics(context.Context) ([]byte, error)                { return nil, nil }
-func (*fullHead) Lines(context.Context, string) []string                 { return []string{secret} }
-func (*fullHead) ConsoleOutput(string) (ConsoleOutput, error)            { return ConsoleOutput{}, nil }
+func (*fullHead) Notices(inventory.Command) []string                 { return nil }
+func (*fullHead) Self(context.Context) (HeadStatus, error)           { return HeadStatus{}, nil }
+func (*fullHead) Heads(context.Context) ([]Head, error)              { return nil, nil }
+func (*fullHead) Status(context.Context) (ClusterStatus, error)      { return ClusterStatus{}, nil }
+func (*fullHead) Safe(context.Context, string) (Safety, error)       { return Safety{}, nil }
+func (*fullHead) Rotation(context.Context) (Rotation, error)         { return Rotation{}, nil }
+func (*fullHead) Machines(context.Context) []Machine                 { return nil }
+func (*fullHead) States(context.Context, []string) []state.NodeState { return nil }
+func (*fullHead) Kernels(string) ([]string, error)                   { return nil, nil }
+func (*fullHead) KnownHosts([]*inventory.Node) KnownHosts            { return KnownHosts{} }
+func (*fullHead) Zones(context.Context, bool) (Exported, error)      { return Exported{}, nil }
+func (*fullHead) Backup(context.Context) ([]byte, error)             { return []byte(secret), nil }
+func (*fullHead) Script(*inventory.Node, string) (string, error)     { return secret, nil }
+func (*fullHead) ReadIndex(context.Context) (uint64, error)          { return 0, nil }
+func (*fullHead) Metrics(context.Context) ([]byte, error)            { return nil, nil }
+func (*fullHead) Lines(context.Context, string) []string             { return []string{secret} }
+func (*fullHead) ConsoleOutput(string) (ConsoleOutput, error)        { return ConsoleOutput{}, nil }
 
 func (*fullHead) DHCPConfig(bool) (Exported, error) {
 	return Exported{Notices: []string{secret}}, nil
 }
 
-func (*fullHead) BriefStates(context.Context, []string) []nodestate.NodeState { return nil }
-func (*fullHead) HeadLog(context.Context, *inventory.Head) (HeadLog, error)   { return HeadLog{}, nil }
+func (*fullHead) BriefStates(context.Context, []string) []state.NodeState   { return nil }
+func (*fullHead) HeadLog(context.Context, *inventory.Head) (HeadLog, error) { return HeadLog{}, nil }
 
 func (*fullHead) NodePorts(context.Context, string) ([]NodePort, error)            { return nil, nil }
 func (*fullHead) Deployments(*inventory.Inventory, []*inventory.Node) []Deployment { return nil }

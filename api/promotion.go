@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/rollout/targets"
 )
 
@@ -59,7 +60,7 @@ func (w *Version) describePromotion(inv *inventory.Inventory, o *inventory.OSIma
 			groups = append(groups, g.Name)
 		}
 	}
-	w.PromotedGroups = inventory.CompressHostlist(groups)
+	w.PromotedGroups = hostlist.Compress(groups)
 	w.Draft = groups == nil && inv.AwaitsCanary(v, &inventory.Group{OSImage: o.ID})
 }
 

@@ -32,28 +32,28 @@ type RedeployBackend interface {
 
 // Deployment has the present and the wanted version of a node, and the ways to restart the node.
 type Deployment struct {
-	State      nodestate.NodeState `json:"state"`
-	Wanted     string              `json:"wanted,omitempty" doc:"image version for a redeployment of the node"`
-	Refusal    string              `json:"refusal,omitempty" doc:"reason why the node cannot boot its osimage"`
-	Rollback   string              `json:"rollback,omitempty" doc:"command that replaces the target version with an earlier version"`
-	LocalBoot  bool                `json:"localboot,omitempty" doc:"the node boots from its own disk"`
-	Installed  bool                `json:"installed,omitempty" doc:"the node has root=disk and a finished installation"`
-	KeepsData  bool                `json:"keeps_data,omitempty" doc:"the disks of the node have a system or a file system that outlasts a restart"`
-	Reinstall  bool                `json:"reinstall,omitempty" doc:"an administrator has requested a reinstallation"`
-	Erases     string              `json:"erases,omitempty" doc:"what the next boot erases, as in the field armed of the status"`
-	Service    bool                `json:"service,omitempty" doc:"the node starts a shell or a netboot entry instead of an installation"`
-	Netboot    string              `json:"netboot,omitempty" doc:"netboot entry that the node runs, or starts at its next boot"`
-	BMC        bool                `json:"bmc,omitempty" doc:"Luna has an address and a login for the BMC of the node"`
-	MAC        string              `json:"mac,omitempty"`
-	MACs       []string            `json:"macs,omitzero" doc:"the machine of the node has one of these MAC addresses; missing if the node has never had one"`
-	Hostname   string              `json:"hostname"`
-	Address    netip.Addr          `json:"address,omitzero" doc:"address for SSH after the next boot"`
-	OldAddress netip.Addr          `json:"old_address,omitzero" doc:"address for SSH until the next boot, if it is another one"`
-	HostKeys   []string            `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
-	ImageKeys  bool                `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage"`
-	Standing   *canary.Standing    `json:"standing,omitempty" doc:"results of earlier rollouts"`
+	State      state.NodeState  `json:"state"`
+	Wanted     string           `json:"wanted,omitempty" doc:"image version for a redeployment of the node"`
+	Refusal    string           `json:"refusal,omitempty" doc:"reason why the node cannot boot its osimage"`
+	Rollback   string           `json:"rollback,omitempty" doc:"command that replaces the target version with an earlier version"`
+	LocalBoot  bool             `json:"localboot,omitempty" doc:"the node boots from its own disk"`
+	Installed  bool             `json:"installed,omitempty" doc:"the node has root=disk and a finished installation"`
+	KeepsData  bool             `json:"keeps_data,omitempty" doc:"the disks of the node have a system or a file system that outlasts a restart"`
+	Reinstall  bool             `json:"reinstall,omitempty" doc:"an administrator has requested a reinstallation"`
+	Erases     string           `json:"erases,omitempty" doc:"what the next boot erases, as in the field armed of the status"`
+	Service    bool             `json:"service,omitempty" doc:"the node starts a shell or a netboot entry instead of an installation"`
+	Netboot    string           `json:"netboot,omitempty" doc:"netboot entry that the node runs, or starts at its next boot"`
+	BMC        bool             `json:"bmc,omitempty" doc:"Luna has an address and a login for the BMC of the node"`
+	MAC        string           `json:"mac,omitempty"`
+	MACs       []string         `json:"macs,omitzero" doc:"the machine of the node has one of these MAC addresses; missing if the node has never had one"`
+	Hostname   string           `json:"hostname"`
+	Address    netip.Addr       `json:"address,omitzero" doc:"address for SSH after the next boot"`
+	OldAddress netip.Addr       `json:"old_address,omitzero" doc:"address for SSH until the next boot, if it is another one"`
+	HostKeys   []string         `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
+	ImageKeys  bool             `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage"`
+	Standing   *canary.Standing `json:"standing,omitempty" doc:"results of earlier rollouts"`
 
-	Interfaces *nodesync.Interfaces `json:"interfaces,omitempty" doc:"to compare with those of the node; missing if there is nothing to compare"`
+	Interfaces *filesync.Interfaces `json:"interfaces,omitempty" doc:"to compare with those of the node; missing if there is nothing to compare"`
 }
 
 // Kexec has the values of the boot script for a node that starts its kernel by kexec.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/clustervision/luna/agent/redact"
+	"github.com/clustervision/luna/api/redact"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/hardware"
 	"github.com/clustervision/luna/node/state"
@@ -169,7 +169,7 @@ func (r *reporter) addNode(ctx context.Context, inv *inventory.Inventory, n *inv
 		node.Hardware = hardwareOf(inv, n)
 		return node, nil
 	})
-	r.add(dir+"boots.json", func() (any, error) { return nodestate.StatusOf(inv, n), nil })
+	r.add(dir+"boots.json", func() (any, error) { return state.StatusOf(inv, n), nil })
 	r.add(dir+"events.json", func() (any, error) { return lastEvents(r.b.Events(ctx, EventQuery{Node: n.Name})), nil })
 	r.add(dir+"console.txt", func() (any, error) {
 		lines := r.b.Lines(ctx, n.Name)

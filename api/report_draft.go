@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/agent/redact"
+	"github.com/clustervision/luna/api/redact"
 	"github.com/clustervision/luna/node/state"
 )
 
@@ -74,7 +74,7 @@ func (d *draft) lacks(name, reason string) {
 }
 
 // nodesOf returns the nodes with details: the selected nodes, or without a selection the nodes with a problem.
-func (d *draft) nodesOf(states []nodestate.NodeState, selected bool) (names []string) {
+func (d *draft) nodesOf(states []state.NodeState, selected bool) (names []string) {
 	for _, s := range states {
 		if selected || isProblem(s.State) || s.Incomplete != "" {
 			names = append(names, s.Name)

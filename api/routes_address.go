@@ -33,7 +33,7 @@ func addressRoutes(s *server) {
 		out := &body[[]ReservedAddress]{Body: []ReservedAddress{}}
 		restarts := erasure.RestartsIn(inv)
 		for u := range inv.ReservedAddresses() {
-			out.Body = append(out.Body, ReservedAddress{Address: u.Addr, Name: u.Name, Interface: u.Interface, User: inv.UserOf(u), Remedy: reserved.Remedy(inv, restarts, u)})
+			out.Body = append(out.Body, ReservedAddress{Address: u.Addr, Name: u.Name, Interface: u.Interface, User: inv.UserOf(u), Remedy: addresses.Remedy(inv, restarts, u)})
 		}
 		return out, nil
 	})
@@ -42,7 +42,7 @@ func addressRoutes(s *server) {
 			return s.confirmUnplugged(ctx, in.Body.Addresses)
 		}
 		inv := backend(ctx).View()
-		found, err := reserved.Select(inv, in.Body.Addresses)
+		found, err := addresses.Select(inv, in.Body.Addresses)
 		if err != nil {
 			return nil, err
 		}
@@ -59,9 +59,9 @@ func addressRoutes(s *server) {
 			return nil, err
 		}
 		out.Body.Warnings = append(out.Body.Warnings, warnings...)
-		out.Body.Notice = "released " + reserved.List(inv, found)
+		out.Body.Notice = "released " + addresses.List(inv, found)
 		if dry, _ := ctx.Value(dryRunKey{}).(bool); dry {
-			out.Body.Notice = "would release " + reserved.List(inv, found)
+			out.Body.Notice = "would release " + addresses.List(inv, found)
 		}
 		return out, nil
 	})
@@ -69,7 +69,7 @@ func addressRoutes(s *server) {
 
 // confirmUnplugged ends the wait of nodes and addresses for the heads that are down.
 func (s *server) confirmUnplugged(ctx context.Context, words []string) (*body[Written], error) {
-	addresses, err := reserved.SelectRetired(backend(ctx).View(), words)
+	addresses, err := addresses.SelectRetired(backend(ctx).View(), words)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -48,10 +49,10 @@ const (
 
 // diskUse returns the state of the disks of a new node in the group, or "" without declared disks.
 func diskUse(g *inventory.Group) string {
-	if bootpath.Root(g.GroupSettings) == plan.RootDisk {
+	if method.Root(g.GroupSettings) == plan.RootDisk {
 		return DisksInstall
 	}
-	if sets, _ := bootpath.DiskSets(g.GroupSettings); sets != nil {
+	if sets, _ := method.DiskSets(g.GroupSettings); sets != nil {
 		return DisksScratch
 	}
 	return ""
@@ -107,7 +108,7 @@ func orderDisks(ctx context.Context, s *server, selection string, c inventory.Re
 		case c.Cancel, hasDisks[g.ID]:
 		case diskUse(g) != "":
 			hasDisks[g.ID] = true
-		case !bootpath.HasForeignData(inv, g, n):
+		case !method.HasForeignData(inv, g, n):
 			return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name,
 				"group '%s' of node '%s' has no disk layout, so each boot without localboot installs the node", g.Name, n.Name)
 		case !c.Wipe:
@@ -123,7 +124,7 @@ func orderDisks(ctx context.Context, s *server, selection string, c inventory.Re
 	if !c.Cancel {
 		effect := erasure.Describe(c)
 		if len(hasDisks) == 0 {
-			effect = "the next boot of " + inventory.CompressHostlist(c.Nodes) + " erases " + erasure.ErasedAfterNetboot
+			effect = "the next boot of " + hostlist.Compress(c.Nodes) + " erases " + erasure.ErasedAfterNetboot
 		}
 		if w.Entry == 0 {
 			effect = "after this change, " + effect

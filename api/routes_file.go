@@ -109,11 +109,11 @@ func filesFor(inv *inventory.Inventory, node string) ([]*inventory.File, *invent
 	if !ok {
 		return nil, nil, inventory.NotFound("node", node)
 	}
-	return render.FilesOf(inv, n), n, nil
+	return templates.FilesOf(inv, n), n, nil
 }
 
 // findFile returns a stored file, or with a node the rendered file at a path.
-func findFile(inv *inventory.Inventory, renderers *render.Cache, name, node string) (File, error) {
+func findFile(inv *inventory.Inventory, renderers *templates.Cache, name, node string) (File, error) {
 	if node == "" {
 		f, ok := inv.File(name)
 		if !ok {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/hardware"
-	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -18,7 +18,7 @@ type NodeHardware struct {
 }
 
 func hardwareOf(inv *inventory.Inventory, n *inventory.Node) *NodeHardware {
-	if r, ok := present.Hardware(inv, n); ok {
+	if r, ok := state.Hardware(inv, n); ok {
 		return &NodeHardware{r.Since, r.Hardware}
 	}
 	return nil

@@ -18,11 +18,11 @@ type StatusBackend interface {
 	// Status returns the state of the whole cluster.
 	Status(ctx context.Context) (ClusterStatus, error)
 	// States returns the present states of the nodes. Without names, States returns the states of all nodes.
-	States(ctx context.Context, names []string) []nodestate.NodeState
+	States(ctx context.Context, names []string) []state.NodeState
 	// Machines returns the unknown machines that have sent DHCP requests to any head.
 	Machines(ctx context.Context) []Machine
 	// Progress returns the running downloads of nodes.
-	Progress(ctx context.Context, nodes []string) map[string]nodestate.Progress
+	Progress(ctx context.Context, nodes []string) map[string]state.Progress
 }
 
 // LifecycleBackend makes the local head a member of a cluster, and ends the membership.

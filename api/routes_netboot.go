@@ -93,7 +93,7 @@ func netbootRoutes(s *server) {
 			}
 			checked[n.Group] = true
 			g, _ := inv.GroupByID(n.Group)
-			if err := cmp.Or(bootpath.CheckNetbootChain(inv, g, entry), bootpath.CheckNetbootFiles(inv, entry)); err != nil {
+			if err := cmp.Or(method.CheckNetbootChain(inv, g, entry), method.CheckNetbootFiles(inv, entry)); err != nil {
 				return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name, "%v", err)
 			}
 		}

@@ -56,7 +56,7 @@ func (s *server) nodes() {
 		one := []Node{newNodeRenderer(inv).node(n)}
 		one[0].Initrd, one[0].Hardware = initrdOf(inv, n), hardwareOf(inv, n)
 		if status, ok := inv.Status(n.ID); ok {
-			one[0].Boots = boothistory.Boots(status)
+			one[0].Boots = history.Boots(status)
 		}
 		s.fillProgress(ctx, one)
 		hideOutput(ctx, one)

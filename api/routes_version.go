@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/rollout/canary"
 	"github.com/clustervision/luna/rollout/targets"
@@ -68,7 +69,7 @@ func describeRollback(w *Written, before, inv *inventory.Inventory, r inventory.
 	if r.Image.Staged {
 		lines[0] = targets.Moves(before, inv, r.Image.ID) + ". The image directory does not change"
 	}
-	uses := boothistory.Uses(inv, inv.Nodes())
+	uses := history.Uses(inv, inv.Nodes())
 	for _, id := range r.Withdrawn {
 		line := "version " + id + " is rolled back"
 		use := uses[id]
@@ -78,10 +79,10 @@ func describeRollback(w *Written, before, inv *inventory.Inventory, r inventory.
 			pinned = slices.DeleteFunc(slices.Clone(use.Running), func(name string) bool { return slices.Contains(leaving, name) })
 		}
 		if len(leaving) > 0 {
-			line += ", and stays on these nodes until their next installation: " + inventory.CompressHostlist(leaving)
+			line += ", and stays on these nodes until their next installation: " + hostlist.Compress(leaving)
 		}
 		if len(pinned) > 0 {
-			line += ". These nodes keep booting it as long as they are pinned: " + inventory.CompressHostlist(pinned)
+			line += ". These nodes keep booting it as long as they are pinned: " + hostlist.Compress(pinned)
 		}
 		lines = append(lines, line)
 	}
@@ -101,8 +102,8 @@ func (c *Client) Rollback(ctx context.Context, image, to string) (Written, error
 }
 
 // usesOf returns the uses of versions by the groups of an osimage and their nodes.
-func usesOf(inv *inventory.Inventory, image inventory.ID) map[string]boothistory.Use {
-	return boothistory.Uses(inv, func(yield func(*inventory.Node) bool) {
+func usesOf(inv *inventory.Inventory, image inventory.ID) map[string]history.Use {
+	return history.Uses(inv, func(yield func(*inventory.Node) bool) {
 		for g := range inv.Groups() {
 			if g.OSImage != image {
 				continue

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
 )
@@ -27,14 +28,14 @@ type WebLink struct {
 
 // Overview has the states of all nodes in a compact form, because the web page loads the states every two seconds.
 type Overview struct {
-	Head    string                `json:"head" doc:"name of the answering head"`
-	Time    time.Time             `json:"time" doc:"clock of the answering head"`
-	Total   int                   `json:"total" doc:"number of nodes"`
-	Counts  map[string]int        `json:"counts" doc:"number of nodes in each state"`
-	Rows    []OverviewRow         `json:"rows"`
-	Booting int                   `json:"booting" doc:"nodes that boot, have a problem, or have finished their boot in the last 15 minutes"`
-	Stages  map[string]int        `json:"stages" doc:"number of these nodes by their last stage; node.up for a finished boot"`
-	Slowest []nodestate.NodeState `json:"slowest" doc:"booting nodes that have been booting for the longest time, at most 20"`
+	Head    string            `json:"head" doc:"name of the answering head"`
+	Time    time.Time         `json:"time" doc:"clock of the answering head"`
+	Total   int               `json:"total" doc:"number of nodes"`
+	Counts  map[string]int    `json:"counts" doc:"number of nodes in each state"`
+	Rows    []OverviewRow     `json:"rows"`
+	Booting int               `json:"booting" doc:"nodes that boot, have a problem, or have finished their boot in the last 15 minutes"`
+	Stages  map[string]int    `json:"stages" doc:"number of these nodes by their last stage; node.up for a finished boot"`
+	Slowest []state.NodeState `json:"slowest" doc:"booting nodes that have been booting for the longest time, at most 20"`
 
 	Groups []GroupProgress `json:"groups,omitempty" doc:"progress towards the target versions"`
 }
@@ -48,8 +49,8 @@ type OverviewRow struct {
 
 // stateLetters are the letters of OverviewRow.States.
 var stateLetters = map[string]byte{
-	nodestate.Failed: 'f', nodestate.Looping: 'l', nodestate.Stalled: 's', nodestate.Down: 'd', nodestate.Booting: 'b', nodestate.Service: 'v', nodestate.New: 'n',
-	nodestate.Off: 'o', nodestate.Booted: 'i', nodestate.Up: 'u', nodestate.Netboot: 'e', NodeMaintenance: 'm',
+	state.Failed: 'f', state.Looping: 'l', state.Stalled: 's', state.Down: 'd', state.Booting: 'b', state.Service: 'v', state.New: 'n',
+	state.Off: 'o', state.Booted: 'i', state.Up: 'u', state.Netboot: 'e', NodeMaintenance: 'm',
 }
 
 const (
@@ -92,8 +93,8 @@ func overview(ctx context.Context, by string) (Overview, error) {
 }
 
 // overviewOf returns the overview of all nodes, with a row for each group, tag or switch.
-func overviewOf(inv *inventory.Inventory, states []nodestate.NodeState, by string, now time.Time) Overview {
-	o := Overview{Time: now, Counts: map[string]int{}, Stages: map[string]int{}, Rows: []OverviewRow{}, Slowest: []nodestate.NodeState{}}
+func overviewOf(inv *inventory.Inventory, states []state.NodeState, by string, now time.Time) Overview {
+	o := Overview{Time: now, Counts: map[string]int{}, Stages: map[string]int{}, Rows: []OverviewRow{}, Slowest: []state.NodeState{}}
 	rows := map[string]*OverviewRow{}
 	letters := map[string]*strings.Builder{}
 	for _, s := range states {
@@ -116,25 +117,25 @@ func overviewOf(inv *inventory.Inventory, states []nodestate.NodeState, by strin
 		r.States = letters[name].String()
 		o.Rows = append(o.Rows, *r)
 	}
-	slices.SortFunc(o.Rows, func(a, b OverviewRow) int { return inventory.Natural(a.Name, b.Name) })
-	slices.SortStableFunc(o.Slowest, func(a, b nodestate.NodeState) int { return a.Since.Compare(b.Since) })
+	slices.SortFunc(o.Rows, func(a, b OverviewRow) int { return hostlist.Natural(a.Name, b.Name) })
+	slices.SortStableFunc(o.Slowest, func(a, b state.NodeState) int { return a.Since.Compare(b.Since) })
 	o.Slowest = o.Slowest[:min(len(o.Slowest), maxSlowest)]
 	return o
 }
 
 // countBoot counts the node if the node boots, or has finished a boot recently.
-func (o *Overview) countBoot(s nodestate.NodeState) {
+func (o *Overview) countBoot(s state.NodeState) {
 	stage := s.Stage
 	switch CountsAs(s) {
-	case nodestate.Booting:
+	case state.Booting:
 		o.Slowest = append(o.Slowest, s)
-	case nodestate.Failed, nodestate.Looping, nodestate.Stalled:
-	case nodestate.Booted:
+	case state.Failed, state.Looping, state.Stalled:
+	case state.Booted:
 		if !isStarting(s, o.Time) {
 			return
 		}
 		stage = plan.StageSuccess // also of a local boot
-	case nodestate.Up:
+	case state.Up:
 		if o.Time.Sub(s.Since) > recentBoot {
 			return
 		}

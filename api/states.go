@@ -10,7 +10,7 @@ import (
 // BriefStatesBackend returns the states for lists of nodes.
 type BriefStatesBackend interface {
 	// BriefStates is like States, but leaves out the comparison of settings, which renders the templates of every node.
-	BriefStates(ctx context.Context, names []string) []nodestate.NodeState
+	BriefStates(ctx context.Context, names []string) []state.NodeState
 }
 
 type statesQuery struct {
@@ -19,13 +19,13 @@ type statesQuery struct {
 }
 
 func (s *server) states() {
-	on(s, RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *statesQuery) (*body[[]nodestate.NodeState], error) {
+	on(s, RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *statesQuery) (*body[[]state.NodeState], error) {
 		states := backend(ctx).States
 		if in.Brief {
 			states = backend(ctx).BriefStates
 		}
 		if in.Names == "" {
-			return &body[[]nodestate.NodeState]{states(ctx, nil)}, nil
+			return &body[[]state.NodeState]{states(ctx, nil)}, nil
 		}
 		nodes, err := selectNodes(backend(ctx).View(), "", in.Names)
 		if err != nil {
@@ -35,11 +35,11 @@ func (s *server) states() {
 		for _, n := range nodes {
 			names = append(names, n.Name)
 		}
-		return &body[[]nodestate.NodeState]{states(ctx, names)}, nil
+		return &body[[]state.NodeState]{states(ctx, names)}, nil
 	})
 }
 
 // BriefStates is like [Client.States], but quicker, because the head can leave out the field Settings.
-func (c *Client) BriefStates(ctx context.Context, names string) ([]nodestate.NodeState, error) {
-	return fetch[[]nodestate.NodeState](ctx, c, "GET", "/v1/states?brief=true&names="+url.QueryEscape(names), nil)
+func (c *Client) BriefStates(ctx context.Context, names string) ([]state.NodeState, error) {
+	return fetch[[]state.NodeState](ctx, c, "GET", "/v1/states?brief=true&names="+url.QueryEscape(names), nil)
 }

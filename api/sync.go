@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/maintenance"
@@ -15,12 +16,12 @@ import (
 )
 
 // addReceipts gives a receipt to each node whose recorded files differ from those in its setup.
-func addReceipts(inv *inventory.Inventory, nodes []*inventory.Node, setups nodesync.Setups) {
-	settings := nodeconfig.Of(inv)
+func addReceipts(inv *inventory.Inventory, nodes []*inventory.Node, setups filesync.Setups) {
+	settings := outdated.Of(inv)
 	for i, n := range nodes {
-		sent, isKnown := nodestate.SentTo(n, nodestate.StatusOf(inv, n))
+		sent, isKnown := state.SentTo(n, state.StatusOf(inv, n))
 		if isKnown && sent.Files != settings.Files(n) {
-			setups.Nodes[i].Receipt = &nodesync.Receipt{Node: n.Name, Boot: sent.Boot, Files: settings.Files(n)}
+			setups.Nodes[i].Receipt = &filesync.Receipt{Node: n.Name, Boot: sent.Boot, Files: settings.Files(n)}
 		}
 	}
 }
@@ -42,51 +43,51 @@ func failedSettings(inv *inventory.Inventory, nodes []*inventory.Node) (texts []
 func withoutNetboots(inv *inventory.Inventory, nodes []*inventory.Node) (others []*inventory.Node, warnings []string) {
 	var skipped []string
 	for _, n := range nodes {
-		if boothistory.Netboot(nodestate.StatusOf(inv, n)) == "" {
+		if history.Netboot(state.StatusOf(inv, n)) == "" {
 			others = append(others, n)
 		} else {
 			skipped = append(skipped, n.Name)
 		}
 	}
 	if skipped != nil {
-		warnings = []string{"skipped, because a netboot entry runs: " + inventory.CompressHostlist(skipped)}
+		warnings = []string{"skipped, because a netboot entry runs: " + hostlist.Compress(skipped)}
 	}
 	return others, warnings
 }
 
 // syncRoutes registers the operations for the sync of running nodes. Only the record of a sync needs a quorum.
 func syncRoutes(s *server) {
-	collect := func(ctx context.Context, selection string) (nodesync.Setups, error) {
+	collect := func(ctx context.Context, selection string) (filesync.Setups, error) {
 		inv := backend(ctx).View()
 		nodes, err := selectNodes(inv, "", selection)
 		if err != nil {
-			return nodesync.Setups{}, err
+			return filesync.Setups{}, err
 		}
 		nodes, leftOut := maintenance.LeaveOut(selection, nodes, maintenance.OfNode)
 		nodes, skipped := withoutNetboots(inv, nodes)
-		setups, err := nodesync.Collect(inv, nodes)
+		setups, err := filesync.Collect(inv, nodes)
 		if err == nil {
 			addReceipts(inv, nodes, setups)
 			setups.Warnings = slices.Concat(leftOut, skipped, failedSettings(inv, nodes))
 		}
 		return setups, err
 	}
-	on(s, RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]nodesync.Receipt]) (*none, error) {
+	on(s, RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]filesync.Receipt]) (*none, error) {
 		return &none{}, backend(ctx).RecordSyncs(ctx, in.Body)
 	})
-	on(s, RoleOperator, "POST", "/v1/surveys", "Record which configured network cards running nodes lack", func(ctx context.Context, in *body[[]nodesync.Survey]) (*none, error) {
+	on(s, RoleOperator, "POST", "/v1/surveys", "Record which configured network cards running nodes lack", func(ctx context.Context, in *body[[]filesync.Survey]) (*none, error) {
 		return &none{}, backend(ctx).RecordSurveys(ctx, in.Body)
 	})
 	on(s, RoleAdmin, "GET", "/v1/nodes/{name}/setup", "Show the files and accounts of nodes, with their secrets", func(ctx context.Context, in *struct {
 		Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 	},
-	) (*body[nodesync.Setups], error) {
+	) (*body[filesync.Setups], error) {
 		reveal(ctx, true)
 		setups, err := collect(ctx, in.Name)
-		return &body[nodesync.Setups]{setups}, err
+		return &body[filesync.Setups]{setups}, err
 	})
 	job(s, RoleAdmin, "/v1/nodes/{name}/sync", "Give running nodes their files and accounts, with the SSH keys of root on this head",
-		func(ctx context.Context, _ inventory.Asker, selection string, r nodesync.SyncRequest, progress func(JobEvent)) error {
+		func(ctx context.Context, _ inventory.Asker, selection string, r filesync.SyncRequest, progress func(JobEvent)) error {
 			if err := r.Check(); err != nil {
 				return err
 			}
@@ -94,7 +95,7 @@ func syncRoutes(s *server) {
 			if err != nil {
 				return err
 			}
-			login, err := nodesync.NewLogin(ctx, nil, "")
+			login, err := filesync.NewLogin(ctx, nil, "")
 			if err != nil {
 				return err
 			}
@@ -107,8 +108,8 @@ func syncRoutes(s *server) {
 			for _, text := range setups.Warnings {
 				progress(JobEvent{Phase: phaseSync, Message: text})
 			}
-			done := func(result nodesync.SyncResult) { progress(JobEvent{Phase: phaseSync, Sync: &result}) }
-			if err := nodesync.RunRecorded(ctx, setups, login, r, backend(ctx), done); err != nil {
+			done := func(result filesync.SyncResult) { progress(JobEvent{Phase: phaseSync, Sync: &result}) }
+			if err := filesync.RunRecorded(ctx, setups, login, r, backend(ctx), done); err != nil {
 				progress(JobEvent{Phase: phaseSync, Message: SyncNotRecorded + err.Error()})
 			}
 			progress(JobEvent{Phase: JobDone})
@@ -122,22 +123,22 @@ const phaseSync = "sync"
 const SyncNotRecorded = "the heads have not recorded the sync, so they still list the nodes as outdated: "
 
 // RecordSyncs tells the heads which files and accounts a sync has given to nodes.
-func (c *Client) RecordSyncs(ctx context.Context, receipts []nodesync.Receipt) error {
+func (c *Client) RecordSyncs(ctx context.Context, receipts []filesync.Receipt) error {
 	return c.do(ctx, "POST", "/v1/syncs", receipts, nil)
 }
 
 // RecordSurveys tells the heads which configured network cards running nodes lack.
-func (c *Client) RecordSurveys(ctx context.Context, surveys []nodesync.Survey) error {
+func (c *Client) RecordSurveys(ctx context.Context, surveys []filesync.Survey) error {
 	return c.do(ctx, "POST", "/v1/surveys", surveys, nil)
 }
 
 // Setups returns the files and accounts of the selected nodes.
-func (c *Client) Setups(ctx context.Context, nodes string) (nodesync.Setups, error) {
-	return fetch[nodesync.Setups](ctx, c, "GET", p("/v1/nodes/%s/setup", nodes), nil)
+func (c *Client) Setups(ctx context.Context, nodes string) (filesync.Setups, error) {
+	return fetch[filesync.Setups](ctx, c, "GET", p("/v1/nodes/%s/setup", nodes), nil)
 }
 
 // Sync makes the head give the selected nodes their files and accounts. The first event lists the nodes.
-func (c *Client) Sync(ctx context.Context, nodes string, r nodesync.SyncRequest, progress func(JobEvent)) error {
+func (c *Client) Sync(ctx context.Context, nodes string, r filesync.SyncRequest, progress func(JobEvent)) error {
 	_, err := c.job(ctx, p("/v1/nodes/%s/sync", nodes), r, progress)
 	return err
 }

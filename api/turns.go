@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
@@ -35,7 +36,7 @@ func turnRoutes(s *server) {
 			if c := caller(ctx); c.Role < RoleAdmin {
 				return nil, denied(c, RoleAdmin)
 			}
-			actionOf(ctx).begin("POST /v1/turns (overrule)", inventory.CompressHostlist(in.Body.Overrule))
+			actionOf(ctx).begin("POST /v1/turns (overrule)", hostlist.Compress(in.Body.Overrule))
 		}
 		answer, err := backend(ctx).Turns(ctx, in.Body)
 		return &body[canary.Turns]{answer}, err

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/node/templates"
 )
@@ -16,11 +17,11 @@ const maxSelection = 200
 func unsynced(before, after *inventory.Inventory) string {
 	var names []string
 	groups := map[inventory.ID]bool{}
-	for _, n := range render.Changed(before, after, func(n *inventory.Node) bool { return nodestate.Runs(nodestate.StatusOf(before, n)) }) {
+	for _, n := range templates.Changed(before, after, func(n *inventory.Node) bool { return state.Runs(state.StatusOf(before, n)) }) {
 		names = append(names, n.Name)
 		groups[n.Group] = true
 	}
-	if list := inventory.CompressHostlist(names); len(list) <= maxSelection && len(names) <= inventory.MaxHostlist {
+	if list := hostlist.Compress(names); len(list) <= maxSelection && len(names) <= hostlist.MaxNames {
 		return list
 	}
 	var terms []string

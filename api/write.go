@@ -160,8 +160,8 @@ func preview(ctx context.Context, b Backend, c inventory.Command, dry bool) (r i
 		out.Sync = unsynced(now, then)
 	}
 	out.Warnings = append(out.Warnings, warnings...)
-	out.announce(reserved.Announce(now, then), dry)
-	out.announce(reserved.WaitForHeads(now, then, func() []string { return absentHeads(ctx, b) }), dry)
+	out.announce(addresses.Announce(now, then), dry)
+	out.announce(addresses.WaitForHeads(now, then, func() []string { return absentHeads(ctx, b) }), dry)
 	out.announce(targets.Warnings(c, now, then), dry)
 	out.announce(maintenance.Warnings(c, now, then), dry)
 	out.announce(lostFiles(now, then), dry)

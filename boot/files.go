@@ -30,7 +30,7 @@ type Files struct {
 	// parts remembers which parts of a file make the initrd for a kind of machine. To find the parts, a head reads hundreds of
 	// headers of drivers and of microcode.
 	mu    sync.Mutex
-	parts map[[sha256.Size]byte]excerpt.Parts
+	parts map[[sha256.Size]byte]sendfile.Parts
 }
 
 // missingError is an fs.ErrNotExist with its own text.
@@ -76,7 +76,7 @@ type InitrdRequest struct {
 
 // Initrd returns the initrd that a node boots: an archive with its token, an initrd of the version, and an archive with the installer
 // of this head. The kernel unpacks them in this order, so the installer replaces the one that an earlier release has put into the version.
-func (all *Files) Initrd(v *inventory.ImageVersion, r InitrdRequest) (*excerpt.File, error) {
+func (all *Files) Initrd(v *inventory.ImageVersion, r InitrdRequest) (*sendfile.File, error) {
 	f, parts, err := all.storedInitrd(v, r)
 	if err != nil {
 		return nil, err
@@ -88,11 +88,11 @@ func (all *Files) Initrd(v *inventory.ImageVersion, r InitrdRequest) (*excerpt.F
 		return nil, missingError("this head has no usable installer for that version")
 	}
 	if r.Token != "" {
-		parts = excerpt.Join(excerpt.Bytes(tokenArchive(r.Token)), parts)
+		parts = sendfile.Join(sendfile.Bytes(tokenArchive(r.Token)), parts)
 	}
 	// Linux finds the end of an lz4 stream by four zeros, and expects a multiple of four bytes after an uncompressed archive.
-	padding := excerpt.Bytes(make([]byte, 8-parts.Size()%4))
-	return excerpt.Join(parts, padding, excerpt.Whole(1, size)).Open(f, installer), nil
+	padding := sendfile.Bytes(make([]byte, 8-parts.Size()%4))
+	return sendfile.Join(parts, padding, sendfile.Whole(1, size)).Open(f, installer), nil
 }
 
 func (all *Files) installer(v *inventory.ImageVersion) (_ *os.File, size int64, _ error) {
@@ -109,8 +109,8 @@ func (all *Files) installer(v *inventory.ImageVersion) (_ *os.File, size int64, 
 }
 
 // storedInitrd opens the small initrd if it has a driver for the card, and otherwise the complete initrd.
-func (all *Files) storedInitrd(v *inventory.ImageVersion, r InitrdRequest) (*os.File, excerpt.Parts, error) {
-	if r.Card != "" && bootpath.HasSmallInitrd(v) {
+func (all *Files) storedInitrd(v *inventory.ImageVersion, r InitrdRequest) (*os.File, sendfile.Parts, error) {
+	if r.Card != "" && method.HasSmallInitrd(v) {
 		f, err := all.Open(v.SmallInitrd)
 		if err != nil {
 			return nil, nil, err
@@ -135,7 +135,7 @@ func (all *Files) storedInitrd(v *inventory.ImageVersion, r InitrdRequest) (*os.
 }
 
 // partsOf selects from a small initrd, or from a complete initrd if card is empty.
-func (all *Files) partsOf(f *os.File, card, cpus string) (excerpt.Parts, error) {
+func (all *Files) partsOf(f *os.File, card, cpus string) (sendfile.Parts, error) {
 	info, err := f.Stat()
 	if err != nil {
 		return nil, err
@@ -156,7 +156,7 @@ func (all *Files) partsOf(f *os.File, card, cpus string) (excerpt.Parts, error) 
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.parts == nil || len(all.parts) >= maxInitrds {
-		all.parts = map[[sha256.Size]byte]excerpt.Parts{}
+		all.parts = map[[sha256.Size]byte]sendfile.Parts{}
 	}
 	all.parts[key] = parts
 	return parts, nil

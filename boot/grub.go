@@ -8,7 +8,7 @@ import (
 
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan/kernopts"
 )
 
@@ -88,7 +88,7 @@ func grubKernel(s Site, n *inventory.Node, ticket string) (script, error) {
 // cannot read the PCI bus, so the first boot of a node gets the complete initrd.
 func cardsOf(inv *inventory.Inventory, n *inventory.Node) string {
 	var ids []string
-	if hardware, ok := present.Hardware(inv, n); ok {
+	if hardware, ok := state.Hardware(inv, n); ok {
 		for _, card := range hardware.Cards {
 			var vendor, device uint16
 			if _, err := fmt.Sscanf(card.Name, "Ethernet %x:%x", &vendor, &device); err == nil {

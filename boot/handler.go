@@ -14,7 +14,7 @@ import (
 
 	"github.com/clustervision/luna/boot/racks"
 	"github.com/clustervision/luna/inventory"
-	setups "github.com/clustervision/luna/node/templates"
+	"github.com/clustervision/luna/node/templates"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -90,8 +90,8 @@ type HandlerConfig struct {
 type Handler struct {
 	HandlerConfig
 	mux    *http.ServeMux
-	setups setups.Cache
-	racks  topology.Cache
+	setups templates.Cache
+	racks  racks.Cache
 }
 
 // NewHandler returns a Handler.

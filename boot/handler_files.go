@@ -80,7 +80,7 @@ func (h *Handler) initrdWithToken(w http.ResponseWriter, r *http.Request) {
 	}
 	defer initrd.Close()
 	w.Header().Set("Content-Type", "application/octet-stream")
-	queued := h.Queue.Response(excerpt.Response{ResponseWriter: w}, r, inv)
+	queued := h.Queue.Response(sendfile.Response{ResponseWriter: w}, r, inv)
 	http.ServeContent(queued, r, "", time.Time{}, initrd)
 }
 

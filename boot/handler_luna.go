@@ -151,8 +151,8 @@ func (s Site) bootRequest(n *inventory.Node) plan.Report {
 	} else if data, err := s.kernel(n, masked); err != nil {
 		r.Failed, r.Message = true, err.Error()
 	} else if n.Service {
-		r.Message = nodestate.MessageService
-	} else if bootpath.NoInstallerStarted(s.Inventory, n) {
+		r.Message = state.MessageService
+	} else if method.NoInstallerStarted(s.Inventory, n) {
 		r.CompleteInitrd = data.Version
 	}
 	return r
@@ -201,7 +201,7 @@ func claim(ctx context.Context, h *Handler, n *inventory.Node, mac inventory.MAC
 	}
 	h.Logger.Info("MAC address assigned from the boot menu", "node", n.Name, "mac", mac, "addr", from)
 	if claimed, ok := h.View().NodeByMAC(mac); ok {
-		h.Report(claimed, plan.Report{Stage: nodestate.StageMACAssigned})
+		h.Report(claimed, plan.Report{Stage: state.StageMACAssigned})
 	}
 	return 0, nil
 }
@@ -288,10 +288,10 @@ func (s Site) withIgnored(n *inventory.Node, r plan.Report) plan.Report {
 	}
 	all := problem.Join(r.Problems, r.Topics)
 	g, _ := s.Inventory.GroupByID(n.Group) // exists, because the node has a version
-	for _, text := range bootpath.NotCompressed(s.Inventory, g, n, in.version) {
+	for _, text := range method.NotCompressed(s.Inventory, g, n, in.version) {
 		all = append(all, problem.New(problem.CompressedRoot, "", text))
 	}
-	if err := bootpath.CheckFIPS(in.image.Name, in.image.OSImageSettings); err != nil { // stored by an earlier release
+	if err := method.CheckFIPS(in.image.Name, in.image.OSImageSettings); err != nil { // stored by an earlier release
 		all = append(all, problem.New(problem.FIPS, "", err.Error()))
 	}
 	r.Problems, r.Topics = problem.Split(all)

@@ -49,7 +49,7 @@ func (s Site) netbootScript(n *inventory.Node, entry *inventory.Netboot, ticket 
 		FailurePath: "/netboot-failed/" + entry.Name + "?ticket=" + ticket,
 	}
 	data.Node = n.Name
-	data.KernelOptions = slices.DeleteFunc(kernopts.Split(entry.KernOpts), bootpath.NamesInitrd)
+	data.KernelOptions = slices.DeleteFunc(kernopts.Split(entry.KernOpts), method.NamesInitrd)
 	permanent, _ := s.Inventory.PermanentNetboot(n)
 	data.IsPermanent = entry == permanent && !entry.Installs()
 	return render("netboot.ipxe", data)
@@ -62,13 +62,13 @@ func checkNetboot(inv *inventory.Inventory, n *inventory.Node, entry *inventory.
 			return errors.New(why)
 		}
 	}
-	program, isUploaded := bootpath.ProgramOf(inv, entry.EFI)
+	program, isUploaded := method.ProgramOf(inv, entry.EFI)
 	needsUEFI := isUploaded && !program.Linux && entry.Kernel == ""
 	if needsUEFI && processors[arch] != "" && arch != program.EFI {
 		return fmt.Errorf(released.OfEntry+"%s' cannot start: it needs UEFI for %s, but the machine has a BIOS or another architecture", entry.Name, program.EFI)
 	}
 	g, _ := inv.GroupByID(n.Group) // each node has a group
-	return cmp.Or(bootpath.CheckNetbootChain(inv, g, entry), bootpath.CheckNetbootFiles(inv, entry))
+	return cmp.Or(method.CheckNetbootChain(inv, g, entry), method.CheckNetbootFiles(inv, entry))
 }
 
 // netbootFiles serves netboot entries.
@@ -103,7 +103,7 @@ func (h netbootFiles) start(w http.ResponseWriter, r *http.Request, s Site, n *i
 		nextSecond := time.Unix(int64(start.Ticket)+1, 0)
 		time.Sleep(min(nextSecond.Sub(h.Now()), time.Second))
 	}
-	h.Report(n, plan.Report{Stage: inventory.StageRequest, Message: boothistory.NetbootMessage(entry)})
+	h.Report(n, plan.Report{Stage: inventory.StageRequest, Message: history.NetbootMessage(entry)})
 	send(w, plain, []byte(s.netbootScript(n, entry, ticket)))
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
-	setups "github.com/clustervision/luna/node/templates"
+	"github.com/clustervision/luna/node/templates"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -41,7 +41,7 @@ func (h *Handler) plan(w http.ResponseWriter, r *http.Request) {
 		unauthorized(w, errOldInstaller)
 		return
 	}
-	s.topology = h.racks.Of(s.Inventory)
+	s.racks = h.racks.Of(s.Inventory)
 	p, err := s.Plan(n, r.URL.Query().Get("version"))
 	if err != nil {
 		refuse(w, http.StatusNotFound, "%v", err)
@@ -80,7 +80,7 @@ func hasOlderInstaller(v *inventory.ImageVersion) bool {
 
 // setup returns the files and the accounts of a node, or nil. They can be secret, so only the plan for an installer has them.
 func (h *Handler) setup(inv *inventory.Inventory, n *inventory.Node) *plan.Setup {
-	if !setups.Needed(inv, n) {
+	if !templates.Needed(inv, n) {
 		return nil
 	}
 	setup, problems := h.setups.For(inv).Setup(n)

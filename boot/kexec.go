@@ -36,7 +36,7 @@ func runsOwnMachine(inv *inventory.Inventory, n *inventory.Node) bool {
 		return false
 	}
 	hasStarted := func(b inventory.Boot) bool {
-		return boothistory.Reached(b, plan.StageSuccess) || boothistory.IsLocal(b)
+		return history.Reached(b, plan.StageSuccess) || history.IsLocal(b)
 	}
 	return s.Machine == 0 || slices.ContainsFunc(s.Boots, hasStarted)
 }

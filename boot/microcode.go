@@ -5,7 +5,7 @@ import (
 
 	"github.com/clustervision/luna/image/microcode"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/node/state"
 )
 
 // microcodeOf returns the CPUs whose microcode a node loads with a version. "" means all CPUs.
@@ -17,7 +17,7 @@ func microcodeOf(inv *inventory.Inventory, n *inventory.Node, version string) st
 	if n.Service { // the shell starts before the installer compares the CPUs
 		return ""
 	}
-	known, ok := present.Hardware(inv, n)
+	known, ok := state.Hardware(inv, n)
 	if !ok || microcode.MeansAll(known.Microcode) {
 		return ""
 	}

@@ -63,7 +63,7 @@ func (o Outline) Script() string {
 		return render("localboot.ipxe", o.data)
 	}
 	g, _ := inv.GroupByID(n.Group) // exists, because the outline is not empty
-	o.data.SmallInitrd = bootpath.Of(inv, n, o.in.version).StartsSmall()
+	o.data.SmallInitrd = method.Of(inv, n, o.in.version).StartsSmall()
 	return g.Chain() + "\n" + render("boot.ipxe", o.data)
 }
 

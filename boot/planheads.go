@@ -9,18 +9,18 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// imageHeads returns all heads in the order in which the node asks them for its image. Package topology orders the heads that serve
+// imageHeads returns all heads in the order in which the node asks them for its image. Package racks orders the heads that serve
 // the node equally well.
 func (in installation) imageHeads(g *inventory.Group, at netip.Prefix) []*inventory.Head {
 	s := in.site
 	heads, count, up := s.hashed(in.node.MAC, at, in.version)
-	if s.topology == nil || up == 0 {
+	if s.racks == nil || up == 0 {
 		return heads
 	}
 	best := heads[:count]
 	slices.SortFunc(best, func(a, b *inventory.Head) int { return cmp.Compare(a.ID, b.ID) })
-	node := topology.NodeOf(s.Inventory, g, in.node)
-	copy(best, topology.Prefer(s.topology, node, best))
+	node := racks.NodeOf(s.Inventory, g, in.node)
+	copy(best, racks.Prefer(s.racks, node, best))
 	return heads
 }
 

@@ -39,15 +39,15 @@ type installation struct {
 // installation selects the version for a node, as described at [Site.Plan].
 func (s Site) installation(n *inventory.Node, running string) (installation, error) {
 	image, version, err := s.version(n)
-	if v, ok := s.Inventory.Version(running); err == nil && ok && v.Image == image.ID && v.Ready && bootpath.Of(s.Inventory, n, v).Refusal == nil {
+	if v, ok := s.Inventory.Version(running); err == nil && ok && v.Image == image.ID && v.Ready && method.Of(s.Inventory, n, v).Refusal == nil {
 		version = v
 	}
 	return installation{s, n, image, version}, err
 }
 
 // path returns what the node loads.
-func (in installation) path() bootpath.Path {
-	return bootpath.Of(in.site.Inventory, in.node, in.version)
+func (in installation) path() method.Path {
+	return method.Of(in.site.Inventory, in.node, in.version)
 }
 
 // plan returns the plan without the files and the accounts.
@@ -76,14 +76,14 @@ func (in installation) plan() plan.Plan {
 	}
 	p.TimeServers = s.timeServers(g)
 	p.TorrentIF, p.TorrentHeads = in.torrent(g)
-	work := bootpath.Work(g)
+	work := method.Work(g)
 	p.RootType, p.DefaultPostScript = work.RootType, work.DefaultPostScript
 	p.PreScript, p.PartScript, p.PostScript = work.PreScript, work.PartScript, work.PostScript
-	p.Disks = bootpath.Disks(s.Inventory, n, version)
-	if a := version.CompressedRoot; bootpath.IsCompressed(g, version) {
+	p.Disks = method.Disks(s.Inventory, n, version)
+	if a := version.CompressedRoot; method.IsCompressed(g, version) {
 		p.CompressedRoot = &plan.Artifact{SHA256: a.SHA256, Size: a.Size, UnpackedSize: version.UnpackedSize, Descriptor: a.Descriptor}
 	}
-	if bootpath.HasSmallInitrd(version) && !version.NoShell {
+	if method.HasSmallInitrd(version) && !version.NoShell {
 		p.Initrd = &plan.Artifact{SHA256: version.Initrd.SHA256, Size: version.Initrd.Size, Descriptor: version.Initrd.Descriptor}
 	}
 	p.Identity = s.identity(n)

@@ -21,7 +21,7 @@ import (
 //go:embed templates
 var templateFiles embed.FS
 
-// templates are the boot scripts and the install script. The golden files in testdata show examples of the output.
+// scriptTemplates are the boot scripts and the install script. The golden files in testdata show examples of the output.
 //
 // The iPXE scripts use only commands of the iPXE in Debian 12, a version of 2019 without https, params, imgverify and
 // console. The scripts rely on these rules of the syntax:
@@ -31,7 +31,7 @@ var templateFiles embed.FS
 //   - "chain --replace" never returns once the next script has been fetched.
 //   - "--timeout" is the time in ms without progress. Without it, iPXE waits for ever for a head that fails
 //     in the middle of a transfer.
-var templates = sync.OnceValue(func() *template.Template {
+var scriptTemplates = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"quote":   quote,
 		"netmask": func(p netip.Prefix) string { return net.IP(net.CIDRMask(p.Bits(), p.Addr().BitLen())).String() },
@@ -45,7 +45,7 @@ var templates = sync.OnceValue(func() *template.Template {
 
 func render(name string, data any) string {
 	var b bytes.Buffer
-	if err := templates().ExecuteTemplate(&b, name, data); err != nil {
+	if err := scriptTemplates().ExecuteTemplate(&b, name, data); err != nil {
 		panic(err) // the template does not match its data: a bug that the golden tests find
 	}
 	return b.String()

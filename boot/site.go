@@ -23,7 +23,7 @@ type Site struct {
 	processor string // the architecture of the machine, or "": see processors
 	isOutline bool   // the result is for [OutlineOf]
 
-	topology *topology.Map // nil: the order of the heads in a plan ignores racks and images
+	racks *racks.Map // nil: the order of the heads in a plan ignores racks and images
 }
 
 // Scheme returns the scheme of all URLs that machines get: "http", or "https" if the cluster has

@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/local"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/plan/authkeys"
 )
 
@@ -98,7 +99,7 @@ func copyAccounts(ctx context.Context, s *session, r copyRequest) error {
 // withoutRoot returns the names as a hostlist. An update that names root would remove the keys of the other heads.
 func withoutRoot(names []string) string {
 	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "root" })
-	return inventory.CompressHostlist(others)
+	return hostlist.Compress(others)
 }
 
 // accountCopy converts users and groups of this machine to the fields of accounts.
@@ -147,7 +148,7 @@ func (c *accountCopy) warnAboutMachine(unknown []string) {
 	}
 	if c.noShadow != nil {
 		s.warn("the password, the lock and the expiry of %s are not copied, because `getent shadow` does not show them: run the command as root, "+
-			"or set expires= for users of a directory service", inventory.CompressHostlist(c.noShadow))
+			"or set expires= for users of a directory service", hostlist.Compress(c.noShadow))
 	}
 	if c.sshd.Rules != nil && len(c.users) > 0 {
 		s.warn("sshd of this machine has %s, which accounts do not carry: give the nodes such rules with `luna file add`", strings.Join(c.sshd.Rules, ", "))

@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 func nodeAssign(a *app) *cobra.Command {
@@ -135,7 +136,7 @@ func pairMachines(nodes []api.Node, machines []api.Machine, by string) ([]view.P
 			}
 		}
 		order = func(a, b api.Machine) int {
-			return cmp.Or(inventory.Natural(a.Switch, b.Switch), inventory.Natural(a.Port, b.Port), cmp.Compare(a.MAC, b.MAC))
+			return cmp.Or(hostlist.Natural(a.Switch, b.Switch), hostlist.Natural(a.Port, b.Port), cmp.Compare(a.MAC, b.MAC))
 		}
 	}
 	slices.SortFunc(machines, order)

@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // bmcAssignment has the options of luna node assign --by bmc.
@@ -97,7 +98,7 @@ func learnPorts(results []api.PowerResult, nodes []api.Node, machines []api.Mach
 			mac := r.BMC.Ports[other].MAC
 			err = fmt.Errorf("the BMC reports the MAC address %s of node '%s': check the addresses of the BMCs", mac, owners[mac])
 		case err == nil && len(reporters[port.MAC]) > 1:
-			err = fmt.Errorf("the BMCs of %s report the same MAC address %s: select another port with --nic", inventory.CompressHostlist(reporters[port.MAC]), port.MAC)
+			err = fmt.Errorf("the BMCs of %s report the same MAC address %s: select another port with --nic", hostlist.Compress(reporters[port.MAC]), port.MAC)
 		}
 		if err != nil {
 			results[i].Error = err.Error()

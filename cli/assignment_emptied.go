@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // dropEmptied removes arguments such as BMC.vlan= from the request if the groups lack the interface, because a request adds each
@@ -31,7 +32,7 @@ func (ch *fieldChanges) dropEmptied(ctx context.Context, s *session) error {
 			ch.warnings = append(ch.warnings, fmt.Sprintf("%s has no interface '%s' with a value to remove", s.name, iface))
 		case without != nil:
 			return inventory.Errorf(inventory.KindNotFound, "group", without[0], "group '%s' has no interface '%s', and nothing was changed: "+
-				"repeat the command for %s", without[0], iface, inventory.CompressHostlist(with))
+				"repeat the command for %s", without[0], iface, hostlist.Compress(with))
 		}
 	}
 	return nil
@@ -53,7 +54,7 @@ func onlyEmpties(request any) bool {
 
 // groupsWith returns the existing groups of the command with and without an interface.
 func groupsWith(ctx context.Context, s *session, iface string) (with, without []string, err error) {
-	names, err := inventory.ExpandHostlist(s.name)
+	names, err := hostlist.Expand(s.name)
 	if err != nil {
 		return nil, nil, err
 	}

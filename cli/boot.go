@@ -92,7 +92,7 @@ func watchBoots(ctx context.Context, s *session, since, limit time.Duration) err
 			return false, nil // the next request can reach a different head
 		}
 		answered = now
-		states, _ = maintenance.LeaveOut(s.name, states, func(n nodestate.NodeState) (name, reason string) { return n.Name, n.Maintenance })
+		states, _ = maintenance.LeaveOut(s.name, states, func(n state.NodeState) (name, reason string) { return n.Name, n.Maintenance })
 		done := v.Update(states, now)
 		if interactive {
 			done = done || v.Interact(ctx, func() { live.Show(v.Text(s.stdout(), now, true), false) })

@@ -31,7 +31,7 @@ With --dry-run, the command only prints the report and the expected changes.`,
   luna cluster import /root/dump`,
 		Args: oneArgument("FILE"),
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			db, err := legacy.Read(s.name)
+			db, err := luna12.Read(s.name)
 			if err != nil {
 				if errors.Is(err, os.ErrNotExist) {
 					return inventory.Errorf(inventory.KindNotFound, "cluster", "general", "'%s' does not exist", s.name)
@@ -49,7 +49,7 @@ With --dry-run, the command only prints the report and the expected changes.`,
 					own = append(own, p.Addr())
 				}
 			}
-			d, report := legacy.Convert(db, own...)
+			d, report := luna12.Convert(db, own...)
 			if _, err := fmt.Fprint(s.stdout(), report.String()); err != nil {
 				return err
 			}

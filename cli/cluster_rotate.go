@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // rotateTime is the default timeout of luna cluster rotate. Nodes may need 15 minutes to boot.
@@ -98,7 +99,7 @@ func rotationStep(r api.Rotation) string {
 	}[min(max(r.Step, 1), 4)-1])
 	switch {
 	case r.Step == 3 && len(r.Nodes) > 0:
-		text += "; waiting for nodes that boot: " + inventory.CompressHostlist(r.Nodes)
+		text += "; waiting for nodes that boot: " + hostlist.Compress(r.Nodes)
 	case len(r.Heads) > 0:
 		text += "; waiting for " + strings.Join(r.Heads, ", ")
 	}

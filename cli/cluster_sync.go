@@ -9,6 +9,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // syncPoll is the polling interval of luna cluster sync and luna osimage sync.
@@ -43,7 +44,7 @@ command only waits. --timeout sets the maximum waiting time.`,
 				}
 				heads, late = syncStates(all, committed)
 				if len(late) > 0 {
-					waitsFor(inventory.CompressHostlist(late) + " to apply the newest changes")
+					waitsFor(hostlist.Compress(late) + " to apply the newest changes")
 				}
 				return len(late) == 0, nil
 			})
@@ -56,7 +57,7 @@ command only waits. --timeout sets the maximum waiting time.`,
 			}
 			if len(late) > 0 {
 				return inventory.Errorf(inventory.KindUnavailable, "cluster", "general",
-					"after %v not every head has what is committed (%s): they go on by themselves, see `luna head list`", a.timeout, inventory.CompressHostlist(late))
+					"after %v not every head has what is committed (%s): they go on by themselves, see `luna head list`", a.timeout, hostlist.Compress(late))
 			}
 			return nil
 		}),

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/test/kit"
 )
 
@@ -252,7 +253,7 @@ func BenchmarkComplete(b *testing.B) {
 	if _, err := h.Init(b.Context(), frontend("10.30.255.254")); err != nil {
 		b.Fatal(err)
 	}
-	names, err := inventory.ExpandHostlist("node[00001-10000]")
+	names, err := hostlist.Expand("node[00001-10000]")
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -4,7 +4,7 @@
 // through api.Client, prints the result on stdout and messages on stderr, and returns an error. exit.go converts errors to the
 // messages and exit codes of Luna 1.2. Any head can answer: over the local socket for root, or over TLS with a credential.
 //
-// The packages in internal/ do the work that needs no head:
+// The packages below it do the work that needs no head:
 //
 //	input     reads documents, tables and texts
 //	view      converts answers to tables, screens, JSON and YAML

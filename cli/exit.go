@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/cli/syntax12"
 	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // Exit codes. The codes 0, 1, 2 and 255 are from Luna 1.2.
@@ -113,7 +114,7 @@ func report(cmd *cobra.Command, err error) int {
 	if len(e.Users) > 0 && isPlain(cmd, cmd.ErrOrStderr()) {
 		lines = []string{view.UsersText(e)}
 	}
-	if hint := inventory.RangeHint(e.Name); hint != "" && e.Kind == inventory.KindNotFound {
+	if hint := hostlist.RangeHint(e.Name); hint != "" && e.Kind == inventory.KindNotFound {
 		lines = append(lines, hint)
 	}
 	tell(cmd, levelError, e.Object, lines...)

@@ -126,7 +126,7 @@ func (h *testHead) Status(ctx context.Context) (api.ClusterStatus, error) {
 		s.Warnings = finding.Texts(s.Findings)
 		s.Nodes = api.NodeCounts{Total: 512, Booting: 1, Failed: 499, Stalled: 1, Booted: 9, Service: 1, Silent: 1}
 		s.Service = []string{"node012", "node011"}
-		s.Problems = []api.NodeProblem{{Kind: nodestate.Failed, Stage: "install.partscript", Reason: "no /dev/nvme0n1\x1b[2J\u202e"}, {Kind: nodestate.Stalled, Stage: "boot.request", Reason: "no report for 7m0s", Nodes: []string{"node003"}}}
+		s.Problems = []api.NodeProblem{{Kind: state.Failed, Stage: "install.partscript", Reason: "no /dev/nvme0n1\x1b[2J\u202e"}, {Kind: state.Stalled, Stage: "boot.request", Reason: "no report for 7m0s", Nodes: []string{"node003"}}}
 		for i := range 499 { // every third node, so that the hostlist is long
 			s.Problems[0].Nodes = append(s.Problems[0].Nodes, fmt.Sprintf("node%04d", 3*i))
 		}

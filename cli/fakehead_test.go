@@ -111,7 +111,7 @@ func (h *testHead) Forwarded(context.Context, []byte) (api.Applied, error) {
 func (h *testHead) Self(context.Context) (api.HeadStatus, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s := api.HeadStatus{Name: "h1", Format: inventory.FormatVersion, Warnings: []string{}, Progress: map[string]nodestate.Progress{}}
+	s := api.HeadStatus{Name: "h1", Format: inventory.FormatVersion, Warnings: []string{}, Progress: map[string]state.Progress{}}
 	if _, ok := h.machine.View().Cluster(); ok {
 		s.Member, s.Leader, s.AppliedIndex, s.CommitIndex = true, "h1", h.index, h.index
 	}
@@ -167,29 +167,29 @@ func (h *testHead) Heads(ctx context.Context) ([]api.Head, error) {
 	return all, nil
 }
 
-func (h *testHead) Progress(_ context.Context, nodes []string) map[string]nodestate.Progress {
-	p := map[string]nodestate.Progress{}
+func (h *testHead) Progress(_ context.Context, nodes []string) map[string]state.Progress {
+	p := map[string]state.Progress{}
 	for _, n := range nodes {
-		p[n] = nodestate.Progress{Percent: 66.666, Age: 3}
+		p[n] = state.Progress{Percent: 66.666, Age: 3}
 	}
 	return p
 }
 
 // States returns the states of nodes, by their last report.
-func (h *testHead) States(_ context.Context, names []string) []nodestate.NodeState {
-	all := []nodestate.NodeState{}
+func (h *testHead) States(_ context.Context, names []string) []state.NodeState {
+	all := []state.NodeState{}
 	for n := range h.View().Nodes() {
 		if names != nil && !slices.Contains(names, n.Name) {
 			continue
 		}
-		s := nodestate.NodeState{Name: n.Name, State: nodestate.New}
+		s := state.NodeState{Name: n.Name, State: state.New}
 		if status, ok := h.View().Status(n.ID); ok {
-			s = nodestate.NodeState{
-				Name: n.Name, State: nodestate.Booting, Stage: status.Stage, Since: status.Time, Reported: status.Time, Boot: status.Boots[0].Start,
+			s = state.NodeState{
+				Name: n.Name, State: state.Booting, Stage: status.Stage, Since: status.Time, Reported: status.Time, Boot: status.Boots[0].Start,
 				Up: status.Up, Percent: 66.666,
 			}
 			if s.Up {
-				s.State, s.Since, s.Percent = nodestate.Up, status.UpSince, 0
+				s.State, s.Since, s.Percent = state.Up, status.UpSince, 0
 			}
 		}
 		all = append(all, s)
@@ -297,7 +297,7 @@ func (h *testHead) Prepare(_ context.Context, c inventory.Command) (inventory.Co
 
 // Review applies the rules of a head.
 func (h *testHead) Review(c inventory.Command, before, after *inventory.Inventory) ([]string, error) {
-	return faults.Review(c, before, after)
+	return settings.Review(c, before, after)
 }
 
 func (h *testHead) Notices(c inventory.Command) []string { return checks.New("", h.machine).Notices(c) }
@@ -484,7 +484,7 @@ func (h *testHead) serve(t testing.TB) string {
 	return dir + "/s"
 }
 
-func (h *testHead) BriefStates(ctx context.Context, names []string) []nodestate.NodeState {
+func (h *testHead) BriefStates(ctx context.Context, names []string) []state.NodeState {
 	return h.States(ctx, names)
 }
 

@@ -100,7 +100,7 @@ func printFields(ctx context.Context, s *session, out *output, object string, ke
 
 // takeNodes adds further nodes at the beginning of the arguments to NAME, and returns the keys. A word that is both is a key.
 func takeNodes(ctx context.Context, s *session, args []string) (keys []string) {
-	fields := view.JSONFields(view.Node{State: nodestate.New})
+	fields := view.JSONFields(view.Node{State: state.New})
 	for len(args) > 0 {
 		if _, isKey := valueAt("node", fields, args[0]); isKey {
 			break

@@ -55,7 +55,7 @@ over, and asks for confirmation on a terminal.`,
 			if err != nil {
 				return err
 			}
-			if peer.Recognize(content) != "" {
+			if migrate.Recognize(content) != "" {
 				return importPeer(ctx, s, &applying{out: out, file: s.name, yes: yes}, name, content, options.Group)
 			}
 			if err := addInterfaces(ctx, s, &options); err != nil {

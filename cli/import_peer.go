@@ -17,7 +17,7 @@ import (
 func importPeer(ctx context.Context, s *session, p *applying, name string, content []byte, group string) error {
 	for _, option := range []string{"column", "sheet"} {
 		if s.given(option) {
-			return usagef("argument --%s: %s is a file of %s, and no table", option, name, peer.Recognize(content))
+			return usagef("argument --%s: %s is a file of %s, and no table", option, name, migrate.Recognize(content))
 		}
 	}
 	existing, err := s.Export(ctx, true)
@@ -28,7 +28,7 @@ func importPeer(ctx context.Context, s *session, p *applying, name string, conte
 	if err != nil {
 		return err
 	}
-	r, err := peer.Read(name, content, peer.Options{Existing: existing, Group: group, Heads: heads, ServerConf: serverConf(p.file)})
+	r, err := migrate.Read(name, content, migrate.Options{Existing: existing, Group: group, Heads: heads, ServerConf: serverConf(p.file)})
 	if err != nil {
 		return err
 	}
@@ -61,8 +61,8 @@ func serverConf(file string) []byte {
 }
 
 // tellUrgent prints the losses that can keep nodes from booting or working, with their remedies.
-func tellUrgent(s *session, losses []peer.Loss) {
-	urgent := slices.DeleteFunc(slices.Clone(losses), func(l peer.Loss) bool { return !l.IsUrgent })
+func tellUrgent(s *session, losses []migrate.Loss) {
+	urgent := slices.DeleteFunc(slices.Clone(losses), func(l migrate.Loss) bool { return !l.IsUrgent })
 	if len(urgent) > 0 {
 		s.note("\nCheck these points before the nodes boot:")
 	}
@@ -75,7 +75,7 @@ func tellUrgent(s *session, losses []peer.Loss) {
 }
 
 // tellOtherLosses prints the remaining losses. Those without an effect share one line.
-func tellOtherLosses(s *session, losses []peer.Loss) {
+func tellOtherLosses(s *session, losses []migrate.Loss) {
 	var lines, harmless []string
 	for _, l := range losses {
 		switch {
@@ -109,7 +109,7 @@ func addressesOfHeads(ctx context.Context, s *session) (all []netip.Addr, _ erro
 }
 
 // tellNextSteps prints the commands that the imported nodes need before their first boot.
-func tellNextSteps(ctx context.Context, s *session, r peer.Result) error {
+func tellNextSteps(ctx context.Context, s *session, r migrate.Result) error {
 	images, err := s.OSImages(ctx)
 	if err != nil {
 		return err

@@ -77,7 +77,7 @@ The exit status is the status of the command, or:
 
 // doubtOfTree returns why the local tree may lack changes of the newest version, or "".
 func doubtOfTree(img api.OSImage) string {
-	origin := lineage.Origin(source.ReadOrigin(img.Path))
+	origin := origin.Origin(source.ReadOrigin(img.Path))
 	for _, v := range img.Versions {
 		if v.State == api.VersionWithdrawn {
 			continue

@@ -18,6 +18,7 @@ import (
 	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // Power returns the command lpower, which is a separate program. The main function starts lpower
@@ -136,7 +137,7 @@ func powerSelection(name []string, groups string) (string, error) {
 	if groups == "" {
 		return strings.Join(name, ","), nil
 	}
-	list, err := inventory.ExpandHostlist(groups)
+	list, err := hostlist.Expand(groups)
 	if err != nil {
 		return "", inventory.Errorf(inventory.KindInvalid, "group", groups, "%v", err)
 	}
@@ -209,7 +210,7 @@ func (p *power) run(ctx context.Context, s *session, selection string) error {
 	p.all.Flush()
 	p.warnOfUnverified(s)
 	if len(p.left) > 0 {
-		s.warn("not switched: %s", inventory.CompressHostlist(p.left))
+		s.warn("not switched: %s", hostlist.Compress(p.left))
 		return err
 	}
 	return p.failures()

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
 	_ "github.com/clustervision/luna/internal/isolated"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
 	"github.com/clustervision/luna/cli/view"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/hardware"
 )
 
@@ -36,7 +36,7 @@ func printBMCLogs(ctx context.Context, s *session, out *output, request api.Powe
 		return err
 	}
 	if len(empty) > 0 && out.isTable() {
-		notices(s, []string{"no events for " + inventory.CompressHostlist(empty)})
+		notices(s, []string{"no events for " + hostlist.Compress(empty)})
 	}
 	return printFailures(s, results)
 }
@@ -100,7 +100,7 @@ func compareWithGroup(ctx context.Context, s *session, request api.PowerRequest,
 	}
 	g := hardware.CompareBIOS(settings, selected)
 	g.Group = group
-	g.Unreported = inventory.CompressHostlist(unreported)
+	g.Unreported = hostlist.Compress(unreported)
 	return g, nil
 }
 
@@ -119,6 +119,6 @@ func askUnselected(ctx context.Context, s *session, request api.PowerRequest, gr
 	request.Retry = false
 	request.Background = true
 	others := *s
-	others.name = inventory.CompressHostlist(names)
+	others.name = hostlist.Compress(names)
 	return askBMCs(ctx, &others, request)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/syntax12"
 	"github.com/clustervision/luna/cli/view"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/maintenance"
 	"github.com/clustervision/luna/node/state"
 )
@@ -136,7 +136,7 @@ func (l *nodeListing) table(nodes []view.Node) *view.Table {
 		return l.borderedTable(nodes)
 	}
 	slices.SortStableFunc(nodes, func(a, b view.Node) int {
-		return cmp.Or(inventory.Natural(a.Group, b.Group), inventory.Natural(a.Name, b.Name))
+		return cmp.Or(hostlist.Natural(a.Group, b.Group), hostlist.Natural(a.Name, b.Name))
 	})
 	return view.WithMaintenance(l.plainTable(nodes), nodes)
 }
@@ -163,7 +163,7 @@ func (l *nodeListing) borderedTable(nodes []view.Node) *view.Table {
 }
 
 // statesFunc is the method States or BriefStates of a client.
-type statesFunc = func(ctx context.Context, names string) ([]nodestate.NodeState, error)
+type statesFunc = func(ctx context.Context, names string) ([]state.NodeState, error)
 
 // withStates adds the present states to the nodes of the command.
 func withStates(ctx context.Context, s *session, nodes []api.Node, method statesFunc) ([]view.Node, error) {
@@ -174,8 +174,8 @@ func withStates(ctx context.Context, s *session, nodes []api.Node, method states
 	return joinStates(nodes, states), nil
 }
 
-func joinStates(nodes []api.Node, states []nodestate.NodeState) []view.Node {
-	byName := make(map[string]nodestate.NodeState, len(states))
+func joinStates(nodes []api.Node, states []state.NodeState) []view.Node {
+	byName := make(map[string]state.NodeState, len(states))
 	for _, state := range states {
 		byName[state.Name] = state
 	}
@@ -203,7 +203,7 @@ Nodes with the same state and reason share a row. luna boot follows booting node
 			if err != nil {
 				return err
 			}
-			states := make([]nodestate.NodeState, len(nodes))
+			states := make([]state.NodeState, len(nodes))
 			for i, n := range nodes {
 				states[i] = n.Details
 			}
@@ -224,7 +224,7 @@ func printKnownHosts(ctx context.Context, s *session, group string) error {
 		return err
 	}
 	if len(known.Without) > 0 {
-		notices(s, []string{"not listed: " + inventory.CompressHostlist(known.Without) + ", whose osimage has keep_identity set"})
+		notices(s, []string{"not listed: " + hostlist.Compress(known.Without) + ", whose osimage has keep_identity set"})
 	}
 	_, err = io.WriteString(s.stdout(), known.Text)
 	return err
@@ -249,7 +249,7 @@ func takeStates(ctx context.Context, s *session) (states []string) {
 			_, err := s.NodesNamed(ctx, word)
 			return err == nil
 		}
-		return !slices.Contains(nodestate.All, word)
+		return !slices.Contains(state.All, word)
 	}
 	args := s.cmd.Flags().Args()
 	for len(args) > 0 {

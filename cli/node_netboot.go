@@ -11,7 +11,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 const aboutNetboot = `Let the nodes in NAME start a netboot entry at their next boot. The boot after that is
@@ -89,7 +89,7 @@ func restartInto(ctx context.Context, s *session, entry, firmware string, timeou
 	if names == nil {
 		return nil
 	}
-	nodes := inventory.CompressHostlist(names)
+	nodes := hostlist.Compress(names)
 	status := power{PowerRequest: api.PowerRequest{Do: string(bmc.Status), Timeout: timeout}, quiet: true}
 	if err := status.run(ctx, s, nodes); err != nil {
 		s.note("nothing was changed. Leave these nodes out, or select the entry without --restart")
@@ -114,7 +114,7 @@ func restartInto(ctx context.Context, s *session, entry, firmware string, timeou
 	}
 	for _, do := range slices.Sorted(maps.Keys(byOperation)) {
 		start := power{PowerRequest: api.PowerRequest{Do: do, Timeout: timeout}}
-		err = cmp.Or(err, start.run(ctx, s, inventory.CompressHostlist(byOperation[do])))
+		err = cmp.Or(err, start.run(ctx, s, hostlist.Compress(byOperation[do])))
 	}
 	if err != nil {
 		s.note("the entry stays selected for the next boot. To cancel it: luna node netboot NAME --cancel")

@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/cli/rollout"
 	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/filesync"
 )
 
@@ -122,7 +123,7 @@ func (o *redeploying) declare(c *cobra.Command, staysPromoted bool) {
 	f.StringVar(&o.Check, "check", "", "shell command that must succeed on each new system, and on each current node")
 	f.StringArrayVarP(&o.keys, "identity", "i", nil, "file with the private SSH key; can be repeated")
 	f.StringVar(&o.knownHosts, "known-hosts", "", "file with further host keys that are accepted for all nodes")
-	f.IntVar(&o.port, "port", nodesync.DefaultPort, "port of sshd on the nodes")
+	f.IntVar(&o.port, "port", filesync.DefaultPort, "port of sshd on the nodes")
 	f.BoolVar(&o.clean, "clean", false, "shut each system down first; the default for nodes that keep data on their disks, unless --clean=false")
 	f.DurationVar(&o.ShutdownTimeout, "shutdown-timeout", rollout.DefaultShutdownTimeout, "time for a clean shutdown, after which the node is reset")
 }
@@ -155,13 +156,13 @@ func (o *redeploying) complete(a *app, s *session) error {
 
 // remote returns the heads and the nodes. The caller must call logOut.
 func (o *redeploying) remote(ctx context.Context, s *session, say func(string)) (*rollout.Remote, error) {
-	login, noLogin := nodesync.NewLogin(ctx, o.keys, o.knownHosts)
+	login, noLogin := filesync.NewLogin(ctx, o.keys, o.knownHosts)
 	if noLogin != nil && (o.Kexec || o.Check != "" || o.keys != nil || o.knownHosts != "") {
 		return nil, noLogin
 	}
 	return &rollout.Remote{
 		Head: s.within(redeployAnswer), Patient: s.within(redeployDownload), Port: o.port,
-		Login: func() (*nodesync.Login, error) { return login, noLogin },
+		Login: func() (*filesync.Login, error) { return login, noLogin },
 		Warn:  func(node string, err error) { say(node + ": the heads have not recorded the restart: " + err.Error()) },
 	}, nil
 }
@@ -198,11 +199,11 @@ func (o *redeploying) run(ctx context.Context, s *session) error {
 	var problems []string
 	for _, state := range []string{rollout.Failed, rollout.Missed} {
 		if names := report.In(state); names != nil {
-			problems = append(problems, state+": "+inventory.CompressHostlist(names))
+			problems = append(problems, state+": "+hostlist.Compress(names))
 		}
 	}
 	if pending := report.In(rollout.Pending); problems == nil && pending != nil {
-		problems = []string{"not restarted: " + inventory.CompressHostlist(pending)}
+		problems = []string{"not restarted: " + hostlist.Compress(pending)}
 	}
 	if problems == nil && report.Stopped != "" {
 		problems = []string{report.Stopped}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/terminal"
-	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
@@ -121,12 +120,12 @@ func nodeReinstall(a *app) *cobra.Command {
 // node that was to be spared.
 func confirmExclusions(ctx context.Context, s *session) error {
 	nodes, err := s.NodesNamed(ctx, s.name)
-	if err != nil || !s.transport().warnings.hasCode(selection.UnknownExclusion) {
+	if err != nil || !s.transport().warnings.hasCode(hostlist.UnknownExclusion) {
 		return err
 	}
 	var names []string
 	for _, n := range nodes {
 		names = append(names, n.Name)
 	}
-	return confirm(ctx, s, "Reinstall "+inventory.CompressHostlist(names)+" anyway?")
+	return confirm(ctx, s, "Reinstall "+hostlist.Compress(names)+" anyway?")
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/clustervision/luna/cli/rollout"
 	"github.com/clustervision/luna/cli/slurm"
 	"github.com/clustervision/luna/cli/view"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 const aboutSlurmReboot = `Redeploy the nodes that Slurm has passed to its RebootProgram /usr/lib/luna/slurm-reboot.
@@ -94,7 +94,7 @@ func (o *redeploying) serveSlurm(ctx context.Context, a *app, s *session, pipe s
 		return known, err
 	}
 	r.Redeploy = func(ctx context.Context, names []string, options rollout.Options) (rollout.Report, error) {
-		report, err := rollout.Run(ctx, cluster, inventory.CompressHostlist(names), options, say)
+		report, err := rollout.Run(ctx, cluster, hostlist.Compress(names), options, say)
 		say(strings.TrimSpace(view.RedeployText(report)))
 		return report, err
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/clustervision/luna/cli/terminal"
 	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/internal/plural"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/filesync"
 )
 
@@ -66,8 +66,8 @@ does not exist.
 	f.StringVar(&o.knownHosts, "known-hosts", "", "file with further host keys that are accepted for all nodes")
 	f.BoolVar(&o.onHead, "on-head", false, "let the head connect to the nodes, with the SSH keys of its root")
 	f.BoolVar(&o.AllowLockout, "allow-lockout", false, "also make the changes after which the SSH key of this sync cannot log in")
-	f.IntVar(&o.Port, "port", nodesync.DefaultPort, "port of sshd on the nodes")
-	f.IntVarP(&o.Parallel, "parallel", "w", nodesync.DefaultParallel, "maximum number of concurrent connections to nodes")
+	f.IntVar(&o.Port, "port", filesync.DefaultPort, "port of sshd on the nodes")
+	f.IntVarP(&o.Parallel, "parallel", "w", filesync.DefaultParallel, "maximum number of concurrent connections to nodes")
 	c.MarkFlagsMutuallyExclusive("on-head", "identity")
 	c.MarkFlagsMutuallyExclusive("on-head", "known-hosts")
 	return c
@@ -75,7 +75,7 @@ does not exist.
 
 // syncing has the options of luna node sync.
 type syncing struct {
-	nodesync.SyncRequest
+	filesync.SyncRequest
 	out        output
 	keys       []string
 	knownHosts string
@@ -84,7 +84,7 @@ type syncing struct {
 
 func (o *syncing) run(ctx context.Context, s *session) error {
 	var nodes []string
-	done, counting := map[string]nodesync.SyncResult{}, terminal.Is(s.cmd.ErrOrStderr())
+	done, counting := map[string]filesync.SyncResult{}, terminal.Is(s.cmd.ErrOrStderr())
 	err := o.sync(ctx, s, func(e api.JobEvent) {
 		if e.Message != "" {
 			s.warn("%s", e.Message)
@@ -101,11 +101,11 @@ func (o *syncing) run(ctx context.Context, s *session) error {
 	if err != nil && len(nodes) == 0 {
 		return err
 	}
-	results, byState := make([]nodesync.SyncResult, len(nodes)), map[string][]string{}
+	results, byState := make([]filesync.SyncResult, len(nodes)), map[string][]string{}
 	for i, name := range nodes {
 		r, ok := done[name]
 		if !ok {
-			r = nodesync.SyncResult{Node: name, State: nodesync.Missed, Error: fmt.Sprint("no result: ", err)}
+			r = filesync.SyncResult{Node: name, State: filesync.Missed, Error: fmt.Sprint("no result: ", err)}
 		}
 		results[i], byState[r.State] = r, append(byState[r.State], name)
 	}
@@ -113,9 +113,9 @@ func (o *syncing) run(ctx context.Context, s *session) error {
 		return err
 	}
 	var failed []string
-	for _, state := range []string{nodesync.Incomplete, nodesync.Missed} {
+	for _, state := range []string{filesync.Incomplete, filesync.Missed} {
 		if names := byState[state]; names != nil {
-			failed = append(failed, state+": "+inventory.CompressHostlist(names))
+			failed = append(failed, state+": "+hostlist.Compress(names))
 		}
 	}
 	if failed != nil {
@@ -131,11 +131,11 @@ func (o *syncing) sync(ctx context.Context, s *session, progress func(api.JobEve
 		head.DryRun = false // SyncRequest has its own DryRun
 		return head.Sync(ctx, s.name, o.SyncRequest, progress)
 	}
-	setups, err := s.within(max(o.Timeout, nodesync.DefaultTimeout)).Setups(ctx, s.name)
+	setups, err := s.within(max(o.Timeout, filesync.DefaultTimeout)).Setups(ctx, s.name)
 	if err != nil {
 		return err
 	}
-	login, err := nodesync.NewLogin(ctx, o.keys, o.knownHosts)
+	login, err := filesync.NewLogin(ctx, o.keys, o.knownHosts)
 	if err != nil {
 		return err
 	}
@@ -146,8 +146,8 @@ func (o *syncing) sync(ctx context.Context, s *session, progress func(api.JobEve
 	for _, text := range setups.Warnings {
 		progress(api.JobEvent{Message: text})
 	}
-	done := func(r nodesync.SyncResult) { progress(api.JobEvent{Sync: &r}) }
-	if err := nodesync.RunRecorded(ctx, setups, login, o.SyncRequest, s, done); err != nil {
+	done := func(r filesync.SyncResult) { progress(api.JobEvent{Sync: &r}) }
+	if err := filesync.RunRecorded(ctx, setups, login, o.SyncRequest, s, done); err != nil {
 		progress(api.JobEvent{Message: api.SyncNotRecorded + err.Error()})
 	}
 	return nil

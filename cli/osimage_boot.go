@@ -70,7 +70,7 @@ func (t *imageTest) declare(c *cobra.Command, prefix string) {
 	f.StringSliceVar(&t.AllowFailed, "allow-failed", nil, prefix+"units whose failure is only a warning, such as 'gpu-*'")
 	f.Var(choice{&t.Firmware, []string{api.FirmwareBIOS, api.FirmwareUEFI, api.FirmwareInsecure}}, "firmware", prefix+"firmware of the machine; by default what the group needs")
 	f.IntVar(&t.MemoryMiB, "memory", 0, prefix+"memory of the machine in MiB; by default what the version needs")
-	f.IntVar(&t.Port, "port", nodesync.DefaultPort, prefix+"port of sshd in the image")
+	f.IntVar(&t.Port, "port", filesync.DefaultPort, prefix+"port of sshd in the image")
 	syntax12.Modern(c, testOptions...)
 	c.MarkFlagsMutuallyExclusive("group", "node")
 }

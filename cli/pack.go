@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // Limits for waiting until the heads hold a version. The deadline is three times the transfer time
@@ -187,7 +188,7 @@ boot it yet. A witness needs no copy.`,
 				heads = all
 				late = missing
 				if len(late) > 0 {
-					waitsFor(inventory.CompressHostlist(late) + " to fetch the version")
+					waitsFor(hostlist.Compress(late) + " to fetch the version")
 				}
 				return len(late) == 0, nil
 			})
@@ -200,7 +201,7 @@ boot it yet. A witness needs no copy.`,
 			}
 			if len(late) > 0 {
 				return inventory.Errorf(inventory.KindUnavailable, "osimage", s.name,
-					"after %v not every head holds the version (%s): they go on by themselves, see `luna head list`", limit, inventory.CompressHostlist(late))
+					"after %v not every head holds the version (%s): they go on by themselves, see `luna head list`", limit, hostlist.Compress(late))
 			}
 			return nil
 		}),

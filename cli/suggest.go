@@ -17,6 +17,7 @@ import (
 	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // explain rewrites the error for missing or duplicate objects in the plain style. The new text names all
@@ -41,12 +42,12 @@ func (s *session) explain(ctx context.Context, err error) {
 	}
 	names := s.namesInError(e, known)
 	if exists {
-		e.Text = fmt.Sprintf("%s '%s' exists already", e.Object, inventory.CompressHostlist(names))
+		e.Text = fmt.Sprintf("%s '%s' exists already", e.Object, hostlist.Compress(names))
 		return
 	}
-	e.Text = fmt.Sprintf("there is no %s '%s'", e.Object, inventory.CompressHostlist(names))
+	e.Text = fmt.Sprintf("there is no %s '%s'", e.Object, hostlist.Compress(names))
 	if similar := similarNames(names, known); len(similar) > 0 {
-		e.Text += fmt.Sprintf(": did you mean %s?", inventory.CompressHostlist(similar))
+		e.Text += fmt.Sprintf(": did you mean %s?", hostlist.Compress(similar))
 	}
 	if slices.Contains(view.Formats, e.Name) {
 		e.Text += "; the output format is --output " + e.Name

@@ -73,7 +73,7 @@ func surveyNodes(ctx context.Context, s *session) {
 	defer cancel()
 	head := s.within(surveyTimeout)
 	states, err := head.BriefStates(ctx, s.name)
-	mayRun := func(state nodestate.NodeState) bool { return nodestate.MayRun(state) }
+	mayRun := func(nodeState state.NodeState) bool { return state.MayRun(nodeState) }
 	if err != nil || !slices.ContainsFunc(states, mayRun) { // a deployment costs the head a look at the whole group
 		return
 	}
@@ -82,16 +82,16 @@ func surveyNodes(ctx context.Context, s *session) {
 		return
 	}
 	nodes = slices.DeleteFunc(nodes, func(d api.Deployment) bool {
-		return d.Interfaces == nil || d.Netboot != "" || !nodestate.MayRun(d.State)
+		return d.Interfaces == nil || d.Netboot != "" || !state.MayRun(d.State)
 	})
 	if len(nodes) == 0 {
 		return
 	}
-	login := sync.OnceValues(func() (*nodesync.Login, error) { return nodesync.NewLogin(ctx, nil, "") })
-	cluster := &rollout.Remote{Head: head, Login: login, Port: nodesync.DefaultPort}
+	login := sync.OnceValues(func() (*filesync.Login, error) { return filesync.NewLogin(ctx, nil, "") })
+	cluster := &rollout.Remote{Head: head, Login: login, Port: filesync.DefaultPort}
 	defer logOut(cluster)
 	var all sync.WaitGroup
-	surveys := make([]nodesync.Survey, len(nodes))
+	surveys := make([]filesync.Survey, len(nodes))
 	for i, d := range nodes {
 		all.Go(func() { surveys[i], _ = cluster.LogIn(ctx, d) })
 	}

@@ -20,7 +20,7 @@ func (h *testHead) Why(_ context.Context, nodes []string) []api.Finding {
 	}
 	return []api.Finding{
 		{
-			Rule: "disk-missing", Nodes: []string{"node001"}, Others: []string{"node003", "node004"}, State: nodestate.Failed, Since: created,
+			Rule: "disk-missing", Nodes: []string{"node001"}, Others: []string{"node003", "node004"}, State: state.Failed, Since: created,
 			Problem: "failed at install.partscript", Cause: "the machine has no disk /dev/nvme0n1",
 			Output:   []string{"wipefs: error: /dev/nvme0n1: probing initialization failed: No such file or directory", "the partscript failed: exit status 1\x1b[2J"},
 			Changes:  []api.RelatedChange{{ID: 12, Time: created, By: "eva", Objects: []string{"group/compute"}, Fields: []string{"partscript"}}},

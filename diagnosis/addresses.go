@@ -15,7 +15,7 @@ var waitRules = []rule{
 
 // waitsFor returns a match if the node waits for the machine of another node, or for a replaced machine.
 func (n *node) waitsFor(otherNode bool) *match {
-	w, waits := reserved.WaitOf(n.site.Inventory, n.Node)
+	w, waits := addresses.WaitOf(n.site.Inventory, n.Node)
 	if !waits || otherNode != (w.Other != nil) {
 		return nil
 	}
@@ -36,7 +36,7 @@ func (s *site) oldAddressNotes() (notes []api.Finding) {
 		}
 	}
 	r := &rule{name: "old-address", heading: "{text}", cause: "{text}", remedies: remedies{try("luna address list", "show the old addresses of all machines")}}
-	for _, text := range reserved.OfNodes(s.Inventory, nodes) {
+	for _, text := range addresses.OfNodes(s.Inventory, nodes) {
 		note := s.ofWarning(r, because().with("text", text), finding.New(r.name, text, nil))
 		note.Note = true
 		notes = append(notes, note)

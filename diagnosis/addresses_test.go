@@ -18,7 +18,7 @@ import (
 func (c *cluster) answer(t *testing.T, ago time.Duration, up bool, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		s := nodestate.Ping(up, now.Add(-ago))
+		s := state.Ping(up, now.Add(-ago))
 		c.do(t, ago, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: name, Status: s}}})
 	}
 }
@@ -34,25 +34,25 @@ func TestWaitForAddress(t *testing.T) {
 		c := newCluster(t)
 		c.answer(t, time.Hour, true, "node001", "node002")
 		c.change(t, 10*time.Minute, tt.document)
-		c.facts.Cluster.Findings = reserved.Waits(c.View())
+		c.facts.Cluster.Findings = addresses.Waits(c.View())
 		c.facts.Power = map[string]api.PowerResult{"node001": {Error: "wrong password"}}
-		for _, state := range nodestate.All {
+		for _, nodeState := range state.All {
 			for _, selected := range [][]string{nil, {"node001"}} {
-				if all := c.explain(nodestate.NodeState{State: state}, selected...); len(all) == 0 || slices.ContainsFunc(all, func(f api.Finding) bool {
+				if all := c.explain(state.NodeState{State: nodeState}, selected...); len(all) == 0 || slices.ContainsFunc(all, func(f api.Finding) bool {
 					return f.Rule != tt.rule || len(f.Nodes) == 0
 				}) {
-					t.Errorf("%s, %s, selection %v: %+v", tt.rule, state, selected, all)
+					t.Errorf("%s, %s, selection %v: %+v", tt.rule, nodeState, selected, all)
 				}
 			}
 		}
-		writeFinding(&text, ruleFor(t, tt.rule, c.explain(nodestate.NodeState{State: nodestate.New}, "node001")))
-		for _, line := range slices.Concat(finding.Texts(c.facts.Cluster.Findings), reserved.Status(c.View())) {
+		writeFinding(&text, ruleFor(t, tt.rule, c.explain(state.NodeState{State: state.New}, "node001")))
+		for _, line := range slices.Concat(finding.Texts(c.facts.Cluster.Findings), addresses.Status(c.View())) {
 			text.WriteString("status: " + line + "\n")
 		}
 
 		c.answer(t, time.Minute, false, "node001", "node002")
-		c.facts.Cluster.Findings = reserved.Waits(c.View())
-		if all := c.explain(nodestate.NodeState{State: nodestate.New}); slices.ContainsFunc(all, func(f api.Finding) bool { return f.Rule == tt.rule }) {
+		c.facts.Cluster.Findings = addresses.Waits(c.View())
+		if all := c.explain(state.NodeState{State: state.New}); slices.ContainsFunc(all, func(f api.Finding) bool { return f.Rule == tt.rule }) {
 			t.Errorf("%s, after the last answer: %+v", tt.rule, all)
 		}
 	}

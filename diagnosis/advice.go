@@ -7,7 +7,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/internal/finding"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
@@ -91,7 +91,7 @@ func (n *node) advise(all remedies, nodes string) (list remedies) {
 // adviseUnlike returns the commands of a rule for nodes that need not be alike. The commands name only the nodes with a BMC.
 func (s *site) adviseUnlike(r *rule, m *match, nodes []string) remedies {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !s.byName[name].hasBMC() })
-	all := m.with("nodes", inventory.CompressHostlist(nodes)).remedies(r)
+	all := m.with("nodes", hostlist.Compress(nodes)).remedies(r)
 	all = slices.DeleteFunc(all, func(c finding.Advice) bool { return c.Has(needsBMC) && len(nodes) == 0 })
 	return s.withErasures(all, nodes)
 }

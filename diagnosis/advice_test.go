@@ -42,7 +42,7 @@ func TestRemediesHaveTheirTraits(t *testing.T) {
 func TestRestartNamesThePendingWipe(t *testing.T) {
 	c := newCluster(t)
 	c.change(t, 3*time.Hour, `{"groups": {"compute": {"disks": "[{partitions: [{mount: /data, keep: true}]}]"}}}`)
-	down := nodestate.NodeState{State: nodestate.Down}
+	down := state.NodeState{State: state.Down}
 	cycle := func() api.Remedy {
 		all := ruleFor(t, "stopped-answering", c.explain(down, "node001")).Remedies
 		return all[slices.IndexFunc(all, func(r api.Remedy) bool { return r.Command == "lpower node001 cycle" })]
@@ -66,7 +66,7 @@ func TestRestartNamesThePendingWipe(t *testing.T) {
 	}
 
 	// The node that is to be erased shares no advice with its neighbour.
-	f := Facts{Now: now, Inventory: c.View(), States: []nodestate.NodeState{{Name: "node001", State: nodestate.Down}, {Name: "node002", State: nodestate.Down}, {Name: "node003", State: nodestate.Up}}}
+	f := Facts{Now: now, Inventory: c.View(), States: []state.NodeState{{Name: "node001", State: state.Down}, {Name: "node002", State: state.Down}, {Name: "node003", State: state.Up}}}
 	for _, found := range Explain(f) {
 		warns := slices.ContainsFunc(found.Remedies, func(r api.Remedy) bool { return strings.Contains(r.Effect, "erases") })
 		if len(found.Nodes) != 1 || warns != (found.Nodes[0] == "node001") {
@@ -130,8 +130,8 @@ func TestWordsOfWarningsDoNotMatter(t *testing.T) {
 func TestSinceOfSelectedNodes(t *testing.T) {
 	c := newCluster(t)
 	early, late := now.Add(-20*time.Minute), now.Add(-11*time.Minute)
-	f := Facts{Now: now, Inventory: c.View(), Selected: []string{"node002"}, States: []nodestate.NodeState{
-		{Name: "node001", State: nodestate.Down, Since: early}, {Name: "node002", State: nodestate.Down, Since: late}, {Name: "node003", State: nodestate.Up, Stage: plan.StageSuccess},
+	f := Facts{Now: now, Inventory: c.View(), Selected: []string{"node002"}, States: []state.NodeState{
+		{Name: "node001", State: state.Down, Since: early}, {Name: "node002", State: state.Down, Since: late}, {Name: "node003", State: state.Up, Stage: plan.StageSuccess},
 	}}
 	if found := Explain(f)[0]; !found.Since.Equal(late) || len(found.Others) != 1 {
 		t.Errorf("finding %+v", found)
@@ -144,7 +144,7 @@ func TestSilentBMCsShareAFinding(t *testing.T) {
 		"node001": {Silent: true, Error: "no answer from 10.31.0.1:623 within 3s"},
 		"node002": {Silent: true, Error: "no answer from 10.31.0.2:623 within 3.1s"},
 	}
-	if all := c.explain(nodestate.NodeState{State: nodestate.Up}); len(all) != 1 || len(all[0].Nodes) != 2 {
+	if all := c.explain(state.NodeState{State: state.Up}); len(all) != 1 || len(all[0].Nodes) != 2 {
 		t.Errorf("findings %+v", all)
 	}
 }

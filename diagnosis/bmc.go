@@ -6,14 +6,14 @@ import (
 
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/node/state"
 )
 
 const criticalHealth = "Critical"
 
 // WasCritical reports whether the stored facts of the BMC of a node have a critical health.
 func WasCritical(inv *inventory.Inventory, n *inventory.Node) bool {
-	facts := present.BMCFacts(inv, n, inv.Redfish(n.ID).Facts)
+	facts := state.BMCFacts(inv, n, inv.Redfish(n.ID).Facts)
 	return facts != nil && facts.Health == criticalHealth
 }
 

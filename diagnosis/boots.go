@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
@@ -170,7 +171,7 @@ func (n *node) recentBoots() []string {
 
 // loop returns the boots since the start of the state looping.
 func (n *node) loop() []inventory.Boot {
-	if n.state.State != nodestate.Looping {
+	if n.state.State != state.Looping {
 		return nil
 	}
 	return n.boots[max(0, len(n.boots)-n.state.Boots):]
@@ -179,19 +180,19 @@ func (n *node) loop() []inventory.Boot {
 // restartsInstalled decides by the previous boot, because the present boot may not be complete.
 func restartsInstalled(n *node) *match {
 	loop := n.loop()
-	if len(loop) < 2 || !boothistory.Reached(loop[len(loop)-2], plan.StageSuccess) {
+	if len(loop) < 2 || !history.Reached(loop[len(loop)-2], plan.StageSuccess) {
 		return nil
 	}
 	return n.withGroup(because(n.recentBoots()...))
 }
 
 func restartsEarly(n *node) *match {
-	if n.state.State != nodestate.Looping {
+	if n.state.State != state.Looping {
 		return nil
 	}
 	m := n.withGroup(because(n.recentBoots()...))
 	if loop := n.loop(); len(loop) >= 2 {
-		m = m.with("stage", nodestate.LastStage(loop[len(loop)-2]))
+		m = m.with("stage", state.LastStage(loop[len(loop)-2]))
 	}
 	return m
 }
@@ -250,7 +251,7 @@ func hasOnlyRequested(n *node) *match {
 
 // networkIsSilent returns a match if several nodes of a network no longer answer, and no node answers.
 func networkIsSilent(n *node) *match {
-	if n.state.State != nodestate.Down || n.network == nil || n.site.answers[n.network.ID] || n.site.silent[n.network.ID] < 2 {
+	if n.state.State != state.Down || n.network == nil || n.site.answers[n.network.ID] || n.site.silent[n.network.ID] < 2 {
 		return nil
 	}
 	return n.withGroup(because())
@@ -277,11 +278,11 @@ func (n *node) stoppedAtStart() bool {
 		return false
 	}
 	b := n.boots[len(n.boots)-1]
-	return boothistory.Reached(b, inventory.StageUp) && n.state.Since.Sub(n.status.Time) < nodestate.StartTime()
+	return history.Reached(b, inventory.StageUp) && n.state.Since.Sub(n.status.Time) < state.StartTime()
 }
 
 func installerStopped(n *node) *match {
-	if !strings.HasPrefix(n.status.Stage, "install.") || n.state.State != nodestate.Stalled {
+	if !strings.HasPrefix(n.status.Stage, "install.") || n.state.State != state.Stalled {
 		return nil
 	}
 	m := because("last report " + n.site.ago(n.status.Time) + ", head " + n.status.Head)
@@ -305,14 +306,14 @@ func runsScript(n *node) *match {
 
 // isBootingNormally only applies to selected nodes, because a normal boot is no problem of the cluster.
 func isBootingNormally(n *node) *match {
-	if n.state.State != nodestate.Booting && n.state.State != nodestate.Booted || !n.site.selected[n.Name] {
+	if n.state.State != state.Booting && n.state.State != state.Booted || !n.site.selected[n.Name] {
 		return nil
 	}
 	return n.withGroup(because(n.lastSteps()...))
 }
 
 func unexplained(n *node) *match {
-	if n.state.State == nodestate.Booting {
+	if n.state.State == state.Booting {
 		return nil
 	}
 	return n.withGroup(because(n.lastSteps()...))
@@ -474,7 +475,7 @@ func sharesPort(n *node) *match {
 	if len(names) < 2 {
 		return nil
 	}
-	return because().with("shared", inventory.CompressHostlist(names)).with("switch", w.Name).with("port", *n.Port)
+	return because().with("shared", hostlist.Compress(names)).with("switch", w.Name).with("port", *n.Port)
 }
 
 func hasWrongPort(n *node) *match {
@@ -490,7 +491,7 @@ func hasWrongPort(n *node) *match {
 
 // isOutdated leaves out nodes with localboot: these nodes are meant to keep their version.
 func isOutdated(n *node) *match {
-	if n.state.State != nodestate.Up || !n.state.Outdated || n.staysLocal || n.isLocal {
+	if n.state.State != state.Up || !n.state.Outdated || n.staysLocal || n.isLocal {
 		return nil
 	}
 	return n.withGroup(because()).with("version", n.state.Version).with("wanted", n.state.Wanted)

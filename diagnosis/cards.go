@@ -41,7 +41,7 @@ func cardNotes(f Facts) []api.Finding {
 // last boot does not count: the head that saw this boot may have restarted, and a kexec sends no request.
 func (s *site) lastBootRequest(n *inventory.Node) (last api.Event, isKnown bool) {
 	var begin time.Time
-	if boots := boothistory.Boots(new(s.Inventory.StoredStatus(n.ID))); len(boots) > 0 {
+	if boots := history.Boots(new(s.Inventory.StoredStatus(n.ID))); len(boots) > 0 {
 		begin = boots[len(boots)-1].Start.Add(-requestTimeout)
 	}
 	requests := slices.DeleteFunc(slices.Clone(s.CardEvents[n.Name]), func(e api.Event) bool {

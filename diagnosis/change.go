@@ -11,7 +11,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/state"
-	"github.com/clustervision/luna/rollout/reach"
+	"github.com/clustervision/luna/rollout/outdated"
 )
 
 // maxUndos limits the changes for which a finding has a command.
@@ -25,7 +25,7 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) (reverts remedies) 
 	}
 	o, effects := n.suspects(fields, m.paths)
 	var back remedies
-	if slices.Contains(fields, reach.Pack) {
+	if slices.Contains(fields, outdated.Pack) {
 		if version, before, ok := o.newVersion(n.boots); ok {
 			f.Evidence = append(f.Evidence, fmt.Sprintf("the node has booted version %s, and version %s before", version, before))
 		}
@@ -33,7 +33,7 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) (reverts remedies) 
 			back = rollback(n, o)
 		}
 	}
-	if o.others > 0 && slices.Contains(fields, reach.Pack) {
+	if o.others > 0 && slices.Contains(fields, outdated.Pack) {
 		f.Evidence = append(f.Evidence, n.othersEvidence(o, effects))
 	}
 	for i := range back {
@@ -60,7 +60,7 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) (reverts remedies) 
 }
 
 // othersEvidence says that other nodes run the version of a bad boot.
-func (n *node) othersEvidence(o onset, effects []reach.Edit) string {
+func (n *node) othersEvidence(o onset, effects []outdated.Edit) string {
 	text := plural.Count(o.others, "other node runs", "other nodes run") + " version " + o.bad.Version
 	isMachine := n.isRejected() && n.lastFailure().Suspect == inventory.SuspectMachine
 	if isMachine || len(effects) == 0 {
@@ -72,9 +72,9 @@ func (n *node) othersEvidence(o onset, effects []reach.Edit) string {
 func (n *node) isBeforeBoots(t time.Time) bool { return len(n.boots) > 0 && t.Before(n.boots[0].Start) }
 
 // suspects returns the beginning of the problem, and the changes of the fields in its period.
-func (n *node) suspects(fields, paths []string) (onset, []reach.Edit) {
+func (n *node) suspects(fields, paths []string) (onset, []outdated.Edit) {
 	if !n.hasStarted() {
-		o := n.onset(nodestate.Stable)
+		o := n.onset(state.Stable)
 		return o, n.reached(o, fields, paths)
 	}
 	o := n.onset(probablyGood)
@@ -86,14 +86,14 @@ func (n *node) suspects(fields, paths []string) (onset, []reach.Edit) {
 	return o, n.reached(o, fields, paths)
 }
 
-func (n *node) reached(o onset, fields, paths []string) []reach.Edit {
-	if !nodestate.HasSetup(o.bad) {
+func (n *node) reached(o onset, fields, paths []string) []outdated.Edit {
+	if !state.HasSetup(o.bad) {
 		fields = slices.DeleteFunc(slices.Clone(fields), func(f string) bool { return slices.Contains(strings.Fields(setupFields), f) })
 	}
 	// Without a boot script, the node has got nothing in which another field could show.
-	hasScript := boothistory.Reached(o.bad, inventory.StageRequest) && !n.isLocal
-	effects := n.site.changes.Reached(reach.Query{Node: n.Node, Good: o.from, Bad: o.to, Fields: fields, Paths: paths, OnlyNamed: !hasScript})
-	isFirstMAC := func(e reach.Edit) bool { return e.Field == "mac" && e.IsNew() } // without it, the node would not boot at all
+	hasScript := history.Reached(o.bad, inventory.StageRequest) && !n.isLocal
+	effects := n.site.changes.Reached(outdated.Query{Node: n.Node, Good: o.from, Bad: o.to, Fields: fields, Paths: paths, OnlyNamed: !hasScript})
+	isFirstMAC := func(e outdated.Edit) bool { return e.Field == "mac" && e.IsNew() } // without it, the node would not boot at all
 	return n.withoutOtherVersions(slices.DeleteFunc(effects, isFirstMAC), o)
 }
 
@@ -103,21 +103,21 @@ func (n *node) effectiveFields(fields []string) []string {
 		return slices.DeleteFunc(fields, func(f string) bool { return !slices.Contains(strings.Fields(addressFields), f) })
 	}
 	if n.image != nil && slices.Contains(fields, "version") {
-		fields = append(fields, reach.Pack)
+		fields = append(fields, outdated.Pack)
 	}
 	script := strings.TrimPrefix(n.status.Stage, "install.")
-	if slices.Contains(fields, script) && n.state.State != nodestate.Looping {
+	if slices.Contains(fields, script) && n.state.State != state.Looping {
 		// The cause is in the script that has failed or does not end, and not in the remaining scripts.
 		return slices.DeleteFunc(fields, func(f string) bool { return strings.HasSuffix(f, "script") && f != script })
 	}
 	if strings.Contains(strings.Join(fields, " "), softwareFields) { // the rule suspects the whole system
-		fields = append(fields, reach.Boot)
+		fields = append(fields, outdated.Boot)
 	}
 	return fields
 }
 
 // byEntry returns one change for the effects of each log entry, the newest first.
-func (n *node) byEntry(effects []reach.Edit) (list []api.RelatedChange) {
+func (n *node) byEntry(effects []outdated.Edit) (list []api.RelatedChange) {
 	for _, e := range slices.Backward(effects) {
 		if len(list) == 0 || list[len(list)-1].ID != e.Entry.ID {
 			list = append(list, api.RelatedChange{ID: e.Entry.ID, Time: e.Entry.At, By: e.Entry.By, Fields: []string{}})
@@ -125,10 +125,10 @@ func (n *node) byEntry(effects []reach.Edit) (list []api.RelatedChange) {
 		c := &list[len(list)-1]
 		object := e.Object + "/" + e.Name
 		switch e.Field {
-		case "", reach.Files, reach.Accounts:
-		case reach.Pack:
+		case "", outdated.Files, outdated.Accounts:
+		case outdated.Pack:
 			object += " of osimage/" + n.image.Name
-		case reach.Vars:
+		case outdated.Vars:
 			c.Fields = append(c.Fields, "vars."+e.Item)
 		default:
 			c.Fields = append(c.Fields, e.Field)

@@ -26,7 +26,7 @@ func BenchmarkWhyAfterChanges(b *testing.B) {
 			b.Run(fmt.Sprint(nodes, "/", name), func(b *testing.B) {
 				f := afterChanges(b, nodes, document)
 				for b.Loop() {
-					nodeconfig.Of(inventory.Empty()) // forgets the digests
+					outdated.Of(inventory.Empty()) // forgets the digests
 					Explain(f)
 					Notes(f)
 				}
@@ -48,7 +48,7 @@ func afterChanges(b *testing.B, nodes int, document string) Facts {
 	for n := range c.View().Nodes() {
 		all = append(all, n)
 		f.Selected = append(f.Selected, n.Name)
-		f.States = append(f.States, nodestate.NodeState{Name: n.Name, State: nodestate.Up})
+		f.States = append(f.States, state.NodeState{Name: n.Name, State: state.Up})
 	}
 	c.install(b, 44*time.Hour, all...)
 	for i := range 1000 {
@@ -72,7 +72,7 @@ func (c *cluster) install(t testing.TB, ago time.Duration, nodes ...*inventory.N
 		for _, n := range nodes {
 			switch s.Stage {
 			case inventory.StageRequest:
-				r.Sent = append(r.Sent, nodeconfig.Record(c.View(), n, inventory.SentPlan, at))
+				r.Sent = append(r.Sent, outdated.Record(c.View(), n, inventory.SentPlan, at))
 			case plan.StageSuccess:
 				s.FinishedBoots = c.View().FinishedBoots(n.ID) + 1
 			}

@@ -185,7 +185,7 @@ func (s *story) boot(last inventory.Status) {
 		last.Version = s.version
 		s.report(s.t, s.ago-time.Second, inventory.Status{Stage: inventory.StageRequest})
 		n, _ := s.View().Node("node001")
-		sent := nodeconfig.Record(s.View(), n, inventory.SentPlan, now.Add(time.Second-s.ago))
+		sent := outdated.Record(s.View(), n, inventory.SentPlan, now.Add(time.Second-s.ago))
 		s.do(s.t, s.ago, inventory.RecordStatus{Sent: []inventory.SentRecord{sent}})
 		if !last.Failed {
 			last.FinishedBoots = sent.Boot + 1
@@ -198,11 +198,11 @@ func (s *story) boot(last inventory.Status) {
 	}
 }
 
-func (s *story) finding(rule, state string) api.Finding {
+func (s *story) finding(rule, nodeState string) api.Finding {
 	s.t.Helper()
 	s.facts.RefusesSSH = map[string]bool{"node001": rule == ruleNoSSH}
 	wanted := s.wanted().ID
-	return ruleFor(s.t, rule, s.explain(nodestate.NodeState{State: state, Version: s.version, Wanted: wanted, Outdated: wanted != s.version}, "node001"))
+	return ruleFor(s.t, rule, s.explain(state.NodeState{State: nodeState, Version: s.version, Wanted: wanted, Outdated: wanted != s.version}, "node001"))
 }
 
 // blamed returns the words of the changes in a finding, the oldest first.
@@ -225,7 +225,7 @@ func TestAllChangesThatReachedTheNode(t *testing.T) {
 		again := rapid.SliceOfN(rapid.SampledFrom([]string{"1m", "20m"}), 0, 4).Draw(r, "further boots")
 		between := rapid.Permutation(slices.Concat(all[good:bad], again)).Draw(r, "order")
 		s := newStory(t, "1m", slices.Concat(all[:good], []string{"25h"}, between, []string{"2m"}, all[bad:])...)
-		f := s.finding(ruleNoSSH, nodestate.Up)
+		f := s.finding(ruleNoSSH, state.Up)
 		want := slices.DeleteFunc(between, func(word string) bool { return reaching[word] == "" })
 		if s.blamed(f) != strings.Join(want, " ") || len(f.Changes) != len(want) {
 			r.Fatalf("changes %q, want %q: %+v", s.blamed(f), want, f)
@@ -277,7 +277,7 @@ func TestChangesBeforeAMissingSSHServer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			words := strings.Fields(tc.words)
 			s := newStory(t, words[0], words[1:]...)
-			f := s.finding(ruleNoSSH, nodestate.Up)
+			f := s.finding(ruleNoSSH, state.Up)
 			text := fmt.Sprint(f.Evidence)
 			for _, r := range f.Remedies {
 				text += "\n" + r.Command
@@ -292,7 +292,7 @@ func TestChangesBeforeAMissingSSHServer(t *testing.T) {
 func TestTooLittleMemoryForACompressedRoot(t *testing.T) {
 	s := newStory(t, "1m", `{"groups": {"compute": {"root": "compressed"}}}`, "1m", "node-opts", "mode")
 	s.boot(inventory.Status{Stage: plan.StagePartScript, Failed: true, Message: "the installation needs 271 MiB of memory, but only 166 of 220 MiB are free"})
-	f := s.finding("memory", nodestate.Failed)
+	f := s.finding("memory", state.Failed)
 	if s.blamed(f) != "node-opts" || strings.Contains(fmt.Sprint(f.Remedies), "compressed") {
 		t.Errorf("%+v", f)
 	}
@@ -308,7 +308,7 @@ func TestChangesBeforeAnErrorOfTheInstaller(t *testing.T) {
 	} {
 		s := newStory(t, "2h", "group-var", "listed-var", "mode", "account", "script")
 		s.boot(inventory.Status{Stage: plan.StageSuccess, Run: "r", Number: 1, Problems: []string{tc.problem}})
-		f := s.finding(tc.rule, nodestate.Up)
+		f := s.finding(tc.rule, state.Up)
 		if s.blamed(f) != tc.blamed || strings.Contains(fmt.Sprint(f.Remedies), "script") != (tc.blamed == "script") {
 			t.Errorf("%s: changes %q: %v", tc.problem, s.blamed(f), f.Remedies)
 		}

@@ -30,7 +30,7 @@ func TestCostOfAFindingForEachNode(t *testing.T) {
 		var reports inventory.RecordStatus
 		for i := range nodes {
 			name := fmt.Sprint("n", i)
-			f.States = append(f.States, nodestate.NodeState{Name: name, State: nodestate.Failed})
+			f.States = append(f.States, state.NodeState{Name: name, State: state.Failed})
 			for _, s := range refusedDisks("the kept /data is ext4. To permit this: luna node reinstall " + name + " --erase-kept") {
 				s.Time = now.Add(-time.Minute)
 				s.Version = firstVersion

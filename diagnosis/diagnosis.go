@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/boot/racks"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
 )
@@ -22,7 +23,7 @@ import (
 type Facts struct {
 	Now       time.Time
 	Inventory *inventory.Inventory
-	States    []nodestate.NodeState      // of all nodes, or of the result of Related
+	States    []state.NodeState          // of all nodes, or of the result of Related
 	Selected  []string                   // names of the nodes to explain; nil: the whole cluster
 	Events    []api.Event                // of nodes and unknown machines, sorted by time
 	Machines  []api.Machine              // unknown machines
@@ -73,9 +74,9 @@ func Explain(f Facts) []api.Finding {
 // installed node has a cause only if the node is selected. The same is true for a node that an administrator has switched off,
 // or has sent to a netboot entry.
 func (s *site) explain(n *node) {
-	isUp := n.state.State == nodestate.Up
+	isUp := n.state.State == state.Up
 	works := isUp && !s.RefusesSSH[n.Name]
-	isQuiet := n.state.State == nodestate.Booted || n.state.State == nodestate.Off || n.state.State == nodestate.Netboot
+	isQuiet := n.state.State == state.Booted || n.state.State == state.Off || n.state.State == state.Netboot
 	explained := works || isQuiet && !s.selected[n.Name]
 	for i := range rules {
 		r := &rules[i]
@@ -148,7 +149,7 @@ func (s *site) add(r *rule, n *node, m *match) {
 func (s *site) complete(f *draft) api.Finding {
 	r, m, out := f.rule, f.match, f.Finding
 	all := slices.Concat(f.Nodes, f.Others)
-	m = m.with("node", f.first.Name).with("nodes", inventory.CompressHostlist(f.Nodes)) // commands never change unselected nodes
+	m = m.with("node", f.first.Name).with("nodes", hostlist.Compress(f.Nodes)) // commands never change unselected nodes
 	out.Problem, out.Cause = m.fill(r.heading), m.fill(r.cause)
 	symptom := f.first.Name + " " + f.first.symptom()
 	out.Evidence = append([]string{symptom}, m.evidence...)
@@ -175,32 +176,32 @@ func (s *site) complete(f *draft) api.Finding {
 // symptom describes the state of a node in a sentence without the name of the node.
 func (n *node) symptom() string {
 	switch n.state.State {
-	case nodestate.Failed:
+	case state.Failed:
 		return "failed at " + cmp.Or(n.state.Stage, n.status.Stage)
-	case nodestate.Looping:
+	case state.Looping:
 		return fmt.Sprintf("boots again and again: %d boots", n.state.Boots)
-	case nodestate.Stalled, nodestate.Booted:
+	case state.Stalled, state.Booted:
 		if n.isLocal {
 			return "was sent to its own disk, and has not answered a ping"
 		}
-		if n.state.State == nodestate.Booted || n.status.Stage == plan.StageSuccess {
+		if n.state.State == state.Booted || n.status.Stage == plan.StageSuccess {
 			return "is installed, and has not answered a ping"
 		}
 		return "has sent no report since " + cmp.Or(n.state.Stage, n.status.Stage)
-	case nodestate.Down:
-		if n.state.Stage == nodestate.StagePowerOn {
+	case state.Down:
+		if n.state.Stage == state.StagePowerOn {
 			return "has not booted after the command to start"
 		}
 		return "was up, and does not answer pings"
-	case nodestate.Service:
+	case state.Service:
 		return "is in service mode"
-	case nodestate.Netboot:
+	case state.Netboot:
 		return "runs a netboot entry"
-	case nodestate.New:
+	case state.New:
 		return "has never booted from a head"
-	case nodestate.Off:
+	case state.Off:
 		return "was switched off by an administrator"
-	case nodestate.Up:
+	case state.Up:
 		return "is up, with a problem"
 	}
 	if stage := cmp.Or(n.state.Stage, n.status.Stage); stage != "" {
@@ -231,16 +232,16 @@ func (n *node) switchName() string {
 	return ""
 }
 
-func (n *node) rackTag() string { return topology.RackTag(n.Node) }
+func (n *node) rackTag() string { return racks.RackTag(n.Node) }
 
 // urgency returns the position of a finding in the list.
 func urgency(f api.Finding) int {
 	order := []string{
-		stateNoLeader, nodestate.Failed, nodestate.Looping, nodestate.Stalled, nodestate.Down, stateHead, stateMachine,
-		nodestate.Booting, nodestate.Service, nodestate.Netboot, nodestate.New, nodestate.Off, nodestate.Booted, nodestate.Up,
+		stateNoLeader, state.Failed, state.Looping, state.Stalled, state.Down, stateHead, stateMachine,
+		state.Booting, state.Service, state.Netboot, state.New, state.Off, state.Booted, state.Up,
 	}
 	if f.Rule == ruleNoSSH { // the node is up, but nobody can use it
-		return slices.Index(order, nodestate.Down)
+		return slices.Index(order, state.Down)
 	}
 	return slices.Index(order, f.State)
 }

@@ -150,7 +150,7 @@ func lacksDiskTools(n *node) *match {
 	if err != nil {
 		return nil
 	}
-	if missing := bootpath.MissingTools(n.group, v); missing != nil && bootpath.Refusal(inv, n.group, n.Node, v) != nil {
+	if missing := method.MissingTools(n.group, v); missing != nil && method.Refusal(inv, n.group, n.Node, v) != nil {
 		return because("missing: " + strings.Join(missing, "; "))
 	}
 	return nil

@@ -58,7 +58,7 @@ func TestRelatedChange(t *testing.T) {
 			}
 			c.report(t, 13*time.Minute, inventory.Status{Stage: inventory.StageRequest})
 			c.report(t, 12*time.Minute, inventory.Status{Stage: plan.StagePostScript, Failed: true, Message: "the postscript failed: exit status 7"})
-			f := ruleFor(t, "script-failed", c.explain(nodestate.NodeState{State: nodestate.Failed, Since: now.Add(-12 * time.Minute)}))
+			f := ruleFor(t, "script-failed", c.explain(state.NodeState{State: state.Failed, Since: now.Add(-12 * time.Minute)}))
 			var objects []string
 			if f.Change != nil {
 				objects = f.Change.Objects
@@ -89,8 +89,8 @@ func TestSelection(t *testing.T) {
 	c := newCluster(t)
 	f := c.facts
 	f.Now, f.Inventory, f.Selected = now, c.View(), []string{"node002"}
-	for i, state := range []string{nodestate.New, nodestate.New, nodestate.New, nodestate.Up} {
-		f.States = append(f.States, nodestate.NodeState{Name: fmt.Sprintf("node%03d", i+1), State: state})
+	for i, nodeState := range []string{state.New, state.New, state.New, state.Up} {
+		f.States = append(f.States, state.NodeState{Name: fmt.Sprintf("node%03d", i+1), State: nodeState})
 	}
 	all := Explain(f)
 	if len(all) != 1 || !slices.Equal(all[0].Nodes, []string{"node002"}) || !slices.Equal(all[0].Others, []string{"node001", "node003"}) {
@@ -112,7 +112,7 @@ func TestSelection(t *testing.T) {
 	if all := Explain(f); len(all) != 0 {
 		t.Errorf("findings for a running node: %+v", all)
 	}
-	f.Selected, f.States = []string{"node001"}, []nodestate.NodeState{{Name: "node001", State: nodestate.Booting}}
+	f.Selected, f.States = []string{"node001"}, []state.NodeState{{Name: "node001", State: state.Booting}}
 	if all := Explain(f); len(all) != 1 || all[0].Rule != "booting" {
 		t.Errorf("findings for a booting node: %+v", all)
 	}
@@ -125,15 +125,15 @@ func TestSelection(t *testing.T) {
 // TestEachNodeThatIsNotUpHasAFinding covers nodes without any observation.
 func TestEachNodeThatIsNotUpHasAFinding(t *testing.T) {
 	c := newCluster(t)
-	for _, state := range []string{nodestate.Failed, nodestate.Looping, nodestate.Stalled, nodestate.Down, nodestate.Booting, nodestate.Service, nodestate.New} {
-		if all := c.explain(nodestate.NodeState{State: state}, "node001"); len(all) != 1 || all[0].Cause == "" || len(all[0].Remedies) == 0 {
-			t.Errorf("%s: %+v", state, all)
+	for _, nodeState := range []string{state.Failed, state.Looping, state.Stalled, state.Down, state.Booting, state.Service, state.New} {
+		if all := c.explain(state.NodeState{State: nodeState}, "node001"); len(all) != 1 || all[0].Cause == "" || len(all[0].Remedies) == 0 {
+			t.Errorf("%s: %+v", nodeState, all)
 		}
 	}
 }
 
 func TestSlowDownload(t *testing.T) {
-	f := ruleFor(t, "slow-download", newCluster(t).explain(nodestate.NodeState{State: nodestate.Booting, Percent: 50, Slower: 18}))
+	f := ruleFor(t, "slow-download", newCluster(t).explain(state.NodeState{State: state.Booting, Percent: 50, Slower: 18}))
 	if !strings.Contains(f.Cause, "18 times slower") {
 		t.Errorf("cause %q", f.Cause)
 	}
@@ -150,7 +150,7 @@ func TestImageNotReplicated(t *testing.T) {
 		ID: "1123456789abcdef", Created: now, KernVer: "6.1", Root: artifact, Kernel: artifact, Initrd: artifact,
 	}})
 	c.change(t, time.Hour, `{"groups": {"compute": {"osimage": "empty"}}}`)
-	f := ruleFor(t, "image-not-replicated", c.explain(nodestate.NodeState{State: nodestate.New}))
+	f := ruleFor(t, "image-not-replicated", c.explain(state.NodeState{State: state.New}))
 	if !strings.Contains(f.Cause, "only 1 of 2 heads") {
 		t.Errorf("cause %q", f.Cause)
 	}
@@ -164,7 +164,7 @@ func TestNotPromoted(t *testing.T) {
 		ID: "1123456789abcdef", Created: now, KernVer: "6.1", Root: artifact, Kernel: artifact, Initrd: artifact,
 	}})
 	c.change(t, time.Second, `{"osimages": {"compute": {"withdrawn": "0123456789abcdef"}}}`)
-	f := ruleFor(t, "not-promoted", c.explain(nodestate.NodeState{State: nodestate.New}))
+	f := ruleFor(t, "not-promoted", c.explain(state.NodeState{State: state.New}))
 	if !strings.Contains(fmt.Sprint(f.Remedies), "luna osimage promote compute") {
 		t.Errorf("remedies %v", f.Remedies)
 	}
@@ -175,7 +175,7 @@ func TestRetiredAddress(t *testing.T) {
 	c := newCluster(t)
 	c.do(t, time.Hour, inventory.Apply{Document: kit.Document(`{"nodes": {"node002": {}}}`), Mode: inventory.ModeDelete})
 	c.change(t, time.Hour, `{"nodes": {"node001": {"interfaces": {"BOOTIF": {"4": "10.30.0.2"}}}}}`)
-	f := ruleFor(t, "address-retired", c.explain(nodestate.NodeState{State: nodestate.New}))
+	f := ruleFor(t, "address-retired", c.explain(state.NodeState{State: state.New}))
 	if !strings.Contains(f.Cause, "10.30.0.2") {
 		t.Errorf("cause %q", f.Cause)
 	}
@@ -187,13 +187,13 @@ func TestReplacementWaitsForHead(t *testing.T) {
 	c.answer(t, 3*time.Hour, true, "node001")
 	c.answer(t, 2*time.Hour, false, "node001")
 	c.change(t, time.Hour, `{"nodes": {"node001": {"mac": "52:54:00:00:00:99"}}}`)
-	atOnce := fmt.Sprint(ruleFor(t, "address-retired", c.explain(nodestate.NodeState{State: nodestate.Down})))
+	atOnce := fmt.Sprint(ruleFor(t, "address-retired", c.explain(state.NodeState{State: state.Down})))
 	if strings.Contains(atOnce, "away") || strings.Contains(atOnce, "--unplugged") {
 		t.Errorf("with all heads: %s", atOnce)
 	}
 	c.do(t, time.Hour, inventory.Advance{Held: true})
 	c.facts.Cluster.Heads = []api.Head{{Name: "h1", State: "alive"}, {Name: "h2", State: "failed"}}
-	f := ruleFor(t, "address-retired", c.explain(nodestate.NodeState{State: nodestate.Down}))
+	f := ruleFor(t, "address-retired", c.explain(state.NodeState{State: state.Down}))
 	for _, want := range []string{"head h2 does not answer", "luna address release --unplugged node001", "luna node set node001 BOOTIF=ADDRESS"} {
 		if got := fmt.Sprint(f); !strings.Contains(got, want) {
 			t.Errorf("no %q in %s", want, got)
@@ -222,7 +222,7 @@ func TestForeignServerOnce(t *testing.T) {
 	c.facts.Cluster.Findings = []finding.Warning{
 		finding.ForeignDHCP.New("h1: a foreign DHCP server answers on network 'cluster': 10.30.9.9. Machines that accepted its offers: 1", finding.Subjects{"network": "cluster", "server": "10.30.9.9"}),
 	}
-	if all := c.explain(nodestate.NodeState{State: nodestate.Stalled}); len(all) != 1 || !slices.Equal(all[0].Nodes, []string{"node001"}) {
+	if all := c.explain(state.NodeState{State: state.Stalled}); len(all) != 1 || !slices.Equal(all[0].Nodes, []string{"node001"}) {
 		t.Errorf("findings %+v", all)
 	}
 }
@@ -237,7 +237,7 @@ func BenchmarkExplain(b *testing.B) {
 	c.do(b, time.Hour, inventory.Apply{Document: d})
 	f := Facts{Now: now, Inventory: c.View()}
 	for n := range f.Inventory.Nodes() {
-		f.States = append(f.States, nodestate.NodeState{Name: n.Name, State: nodestate.New})
+		f.States = append(f.States, state.NodeState{Name: n.Name, State: state.New})
 	}
 	for i := range 1000 {
 		f.Machines = append(f.Machines, api.Machine{MAC: inventory.MAC(fmt.Sprintf("3c:ec:ef:00:%02x:%02x", i>>8, i&0xff)), Network: "cluster", Firmware: "PXE, BIOS", Last: now})
@@ -251,7 +251,7 @@ func BenchmarkExplain(b *testing.B) {
 func TestSilentNetwork(t *testing.T) {
 	f := Facts{Now: now, Inventory: newCluster(t).View()}
 	for n := range f.Inventory.Nodes() {
-		f.States = append(f.States, nodestate.NodeState{Name: n.Name, State: nodestate.Down, Since: now.Add(-time.Minute)})
+		f.States = append(f.States, state.NodeState{Name: n.Name, State: state.Down, Since: now.Add(-time.Minute)})
 	}
 	found := Explain(f)
 	if len(found) != 1 || found[0].Rule != "network-silent" || len(found[0].Nodes) != 4 {
@@ -270,11 +270,11 @@ func TestUnknownMachines(t *testing.T) {
 	c.facts.Cluster.Findings = []finding.Warning{
 		finding.PoolFull.New("every address of the DHCP range 10.30.128.1-10.30.128.9 of network 'cluster' is leased", finding.Subjects{"range": "10.30.128.1-10.30.128.9", "network": "cluster"}),
 	}
-	all := c.explain(nodestate.NodeState{State: nodestate.Up})
+	all := c.explain(state.NodeState{State: state.Up})
 	if f := ruleFor(t, "unknown-machine", all); len(all) != 2 || len(f.Machines) != 1000 || len(f.Evidence) != shownLines || !strings.HasPrefix(f.Problem, "1000 unknown machines") {
 		t.Errorf("%d findings: %+v", len(all), f)
 	}
-	if all := c.explain(nodestate.NodeState{State: nodestate.New}, "node001"); len(all) != 2 || len(all[0].Nodes) != 1 || all[1].Rule != "pool-full" {
+	if all := c.explain(state.NodeState{State: state.New}, "node001"); len(all) != 2 || len(all[0].Nodes) != 1 || all[1].Rule != "pool-full" {
 		t.Errorf("findings for node001: %+v", all)
 	}
 }
@@ -294,7 +294,7 @@ func TestMissedStart(t *testing.T) {
 		c.report(t, 30*time.Minute+30*time.Second, inventory.Status{Stage: plan.StageSuccess})
 		c.report(t, 11*time.Minute, inventory.Status{UpSince: off, SwitchedOn: on})
 		facts(&c.facts)
-		all := c.explain(nodestate.NodeState{State: nodestate.Down, Stage: nodestate.StagePowerOn, Since: off}, "node001")
+		all := c.explain(state.NodeState{State: state.Down, Stage: state.StagePowerOn, Since: off}, "node001")
 		if all[0].Rule != rule {
 			t.Errorf("the cause is %s, want %s", all[0].Rule, rule)
 		}
@@ -305,7 +305,7 @@ func TestMissedStart(t *testing.T) {
 func TestNodeWithoutBMC(t *testing.T) {
 	c := newCluster(t)
 	c.change(t, time.Hour, `{"groups": {"compute": {"bmcsetup": ""}}}`)
-	for _, r := range ruleFor(t, "stopped-answering", c.explain(nodestate.NodeState{State: nodestate.Down}, "node001")).Remedies {
+	for _, r := range ruleFor(t, "stopped-answering", c.explain(state.NodeState{State: state.Down}, "node001")).Remedies {
 		if strings.HasPrefix(r.Command, "lpower") {
 			t.Errorf("proposed command %s", r.Command)
 		}
@@ -346,20 +346,20 @@ func TestOfferIsARequest(t *testing.T) {
 	unaccepted := offer
 	unaccepted.Accepted = false
 	menu := api.Event{Type: api.EventFile, File: "/luna?step=boot", Sent: 9, Size: 9}
-	for _, state := range []nodestate.NodeState{{State: nodestate.New}, {State: nodestate.Down, Stage: nodestate.StagePowerOn, Since: on}} {
+	for _, nodeState := range []state.NodeState{{State: state.New}, {State: state.Down, Stage: state.StagePowerOn, Since: on}} {
 		for _, e := range []api.Event{unaccepted, offer, menu} {
 			for _, age := range []time.Duration{0, 9 * time.Second, 30 * time.Second, 10 * time.Minute} {
 				c := newCluster(t)
-				if state.State == nodestate.Down {
+				if nodeState.State == state.Down {
 					c.report(t, 11*time.Minute, inventory.Status{UpSince: on, SwitchedOn: on})
 				}
 				e.Node, e.Head = "node001", "h1"
 				e.Time, e.Last = now.Add(-age), now.Add(-age)
 				c.facts.Events = []api.Event{e}
-				f := c.explain(state, "node001")[0]
+				f := c.explain(nodeState, "node001")[0]
 				namesRequest := slices.ContainsFunc(f.Evidence, func(text string) bool { return strings.Contains(text, "head h1") })
 				if f.Rule == "no-connection" || f.Rule == "unexplained" || !namesRequest {
-					t.Errorf("%s, %s after %s %s: %s %q", state.State, age, e.Type, e.File, f.Rule, f.Evidence)
+					t.Errorf("%s, %s after %s %s: %s %q", nodeState.State, age, e.Type, e.File, f.Rule, f.Evidence)
 				}
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // warningRules are about the warnings of the cluster that concern no single node.
@@ -62,7 +63,7 @@ func (s *site) ofWarning(r *rule, m *match, w finding.Warning) api.Finding {
 		f.State = stateNoLeader
 	}
 	if len(f.Remedies) == 0 {
-		nodes, _ := inventory.ExpandHostlist(w.Subjects["nodes"]) // a warning without nodes restarts none
+		nodes, _ := hostlist.Expand(w.Subjects["nodes"]) // a warning without nodes restarts none
 		f.Remedies = published(s.withErasures(w.Remedies, nodes))
 	}
 	return f

@@ -135,7 +135,7 @@ func hasOtherMAC(n *node) *match {
 	w, hasPort := n.site.Inventory.SwitchByID(n.Switch)
 	hasPort = hasPort && n.Port != nil
 	// The machines of a delivery have similar addresses. So a similar address is only a reason for a node that has never booted.
-	isNew, best := n.state.State == nodestate.New, similarMAC+1
+	isNew, best := n.state.State == state.New, similarMAC+1
 	var machine *api.Machine
 	strangers := n.strangers()
 	for i := range strangers { // without copies, because a large site has 10,000 nodes and 1,000 unknown machines

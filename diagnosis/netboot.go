@@ -52,7 +52,7 @@ var netbootRules = []rule{
 }
 
 func runsEntry(n *node) *match {
-	if n.state.State != nodestate.Netboot {
+	if n.state.State != state.Netboot {
 		return nil
 	}
 	return because("the node received its boot script "+n.site.ago(n.status.Time)).with("entry", n.state.Netboot)
@@ -89,13 +89,13 @@ func netbootNotes(f Facts) (notes []api.Finding) {
 			continue
 		}
 		entry, ok := f.Inventory.NextNetboot(n)
-		if ok && entry.Name != boothistory.Netboot(nodestate.StatusOf(f.Inventory, n)) {
+		if ok && entry.Name != history.Netboot(state.StatusOf(f.Inventory, n)) {
 			byEntry[entry.Name] = append(byEntry[entry.Name], name)
 		}
 	}
 	for _, entry := range slices.Sorted(maps.Keys(byEntry)) {
 		notes = append(notes, api.Finding{
-			Rule: "netboot-selected", Note: true, Nodes: byEntry[entry], Others: []string{}, State: nodestate.Up, Evidence: []string{},
+			Rule: "netboot-selected", Note: true, Nodes: byEntry[entry], Others: []string{}, State: state.Up, Evidence: []string{},
 			Problem: "has a netboot entry", Cause: "the next boot starts netboot entry " + entry + " instead of the osimage",
 			Remedies: []api.Remedy{{Command: "luna netboot show " + entry, Effect: "show which nodes start the entry once, and which at each boot"}},
 		})

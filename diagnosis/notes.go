@@ -8,11 +8,10 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/internal/finding"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
 	"github.com/clustervision/luna/rollout/outdated"
-	"github.com/clustervision/luna/rollout/reach"
 )
 
 // shownChanged limits the names in a note.
@@ -20,27 +19,27 @@ const shownChanged = 20
 
 // settingsNotes has the note for each need of a node.
 var settingsNotes = []struct {
-	need                 nodeconfig.Need
+	need                 outdated.Need
 	rule, problem, cause string
 	remedies             remedies
 }{
 	{
-		nodeconfig.Restart, "changed-settings", "needs a restart", "settings have changed that a sync cannot apply",
+		outdated.Restart, "changed-settings", "needs a restart", "settings have changed that a sync cannot apply",
 		remedies{try("luna node redeploy {nodes} --settings", "when no job runs: restart the nodes, a canary first", restarts)},
 	},
 	{
-		nodeconfig.Reinstall, "changed-disk-settings", "has older settings on its disk", "settings have changed that only an installation applies",
+		outdated.Reinstall, "changed-disk-settings", "has older settings on its disk", "settings have changed that only an installation applies",
 		remedies{
 			try("luna node adopt --help", "if only names or addresses have changed: read how to keep the system on the disk"),
 			try("luna node reinstall --help", "read how to replace the system on the disk"),
 		},
 	},
 	{
-		nodeconfig.Sync, "changed-setup", "needs a sync", "files or accounts have changed since the node received them",
+		outdated.Sync, "changed-setup", "needs a sync", "files or accounts have changed since the node received them",
 		remedies{try("luna node sync {nodes} --dry-run", "show what differs"), try("luna node sync {nodes}", "apply the changes without a restart")},
 	},
 	{
-		nodeconfig.Unknown, "unknown-settings", "has unknown settings", "the heads have no record of this boot, for example after an upgrade or the restore of a backup",
+		outdated.Unknown, "unknown-settings", "has unknown settings", "the heads have no record of this boot, for example after an upgrade or the restore of a backup",
 		remedies{try("luna node redeploy {nodes} --settings --dry-run", "show the restarts after which Luna knows what the nodes run")},
 	},
 }
@@ -53,18 +52,18 @@ func Notes(f Facts) (notes []api.Finding) {
 	for _, name := range f.Selected {
 		isSelected[name] = true
 	}
-	settings := nodeconfig.Compare(f.Inventory)
+	settings := outdated.Compare(f.Inventory)
 	trials := canary.NewView(f.Inventory, f.Now)
 	hasFailed := func(w canary.Warning) bool { return w.OfSettings }
-	byNeed := map[nodeconfig.Need][]string{}
+	byNeed := map[outdated.Need][]string{}
 	for _, s := range f.States {
 		n, exists := f.Inventory.Node(s.Name)
 		isAsked := (f.Selected == nil || isSelected[s.Name]) && s.Maintenance == ""
-		runs := s.State == nodestate.Up || nodestate.MayRun(s)
+		runs := s.State == state.Up || state.MayRun(s)
 		if exists && isAsked && runs && !s.Outdated {
 			need := settings.Need(n)
-			isSkipped := need == nodeconfig.Unknown && f.Inventory.BootsLocally(n) // by the advised redeployment
-			isRefused := need == nodeconfig.Restart && slices.ContainsFunc(trials.WarningsOf(n), hasFailed)
+			isSkipped := need == outdated.Unknown && f.Inventory.BootsLocally(n) // by the advised redeployment
+			isRefused := need == outdated.Restart && slices.ContainsFunc(trials.WarningsOf(n), hasFailed)
 			if !isSkipped && !isRefused {
 				byNeed[need] = append(byNeed[need], s.Name)
 			}
@@ -75,14 +74,14 @@ func Notes(f Facts) (notes []api.Finding) {
 		if nodes == nil {
 			continue
 		}
-		inventory.SortNames(nodes)
-		m := because().with("nodes", inventory.CompressHostlist(nodes))
+		hostlist.Sort(nodes)
+		m := because().with("nodes", hostlist.Compress(nodes))
 		advice := m.values.Remedies(note.remedies)
 		for i, r := range advice {
 			advice[i].Command += site.spareDrafts(r, nodes...)
 		}
 		notes = append(notes, api.Finding{
-			Rule: note.rule, Note: true, Nodes: nodes, Others: []string{}, State: nodestate.Up, Problem: note.problem, Cause: note.cause,
+			Rule: note.rule, Note: true, Nodes: nodes, Others: []string{}, State: state.Up, Problem: note.problem, Cause: note.cause,
 			Evidence: changedSince(f, nodes[0]), Remedies: published(site.withErasures(advice, nodes)),
 		})
 	}
@@ -99,9 +98,9 @@ func maintenanceNotes(f Facts) (notes []api.Finding) {
 		if s.Maintenance == "" || !slices.Contains(f.Selected, s.Name) {
 			continue
 		}
-		state := strings.TrimSuffix(s.Name+" is "+s.State+": "+s.Reason, ": ")
+		nodeState := strings.TrimSuffix(s.Name+" is "+s.State+": "+s.Reason, ": ")
 		notes = append(notes, api.Finding{
-			Rule: "maintenance", Note: true, Nodes: []string{s.Name}, Others: []string{}, State: nodestate.Up, Evidence: []string{state},
+			Rule: "maintenance", Note: true, Nodes: []string{s.Name}, Others: []string{}, State: state.Up, Evidence: []string{nodeState},
 			Problem: "is in maintenance", Cause: s.Maintenance,
 			Remedies: []api.Remedy{{Command: "luna node set " + s.Name + " maintenance=", Effect: "after the repair: return the node to service"}},
 		})
@@ -112,11 +111,11 @@ func maintenanceNotes(f Facts) (notes []api.Finding) {
 // changedSince names the changes since the installation of a node that have altered what it would get.
 func changedSince(f Facts, name string) []string {
 	n, _ := f.Inventory.Node(name)
-	sent, isKnown := nodestate.SentTo(n, nodestate.StatusOf(f.Inventory, n))
+	sent, isKnown := state.SentTo(n, state.StatusOf(f.Inventory, n))
 	if !isKnown {
 		return []string{}
 	}
-	changed := reach.Names(f.Inventory, n, sent.At, f.Now, reach.Boot, reach.Files, reach.Accounts)
+	changed := outdated.Names(f.Inventory, n, sent.At, f.Now, outdated.Boot, outdated.Files, outdated.Accounts)
 	if len(changed) == 0 {
 		return []string{}
 	}
@@ -165,10 +164,10 @@ func (s *site) erasureNotes() (notes []api.Finding) {
 		nodes[w] = append(nodes[w], name)
 	}
 	for _, w := range order {
-		subjects := finding.Subjects{"nodes": inventory.CompressHostlist(nodes[w])}
+		subjects := finding.Subjects{"nodes": hostlist.Compress(nodes[w])}
 		advice := remedies{try("luna log", "show which change has led to it"), try(w.prevention, "keep the data")}
 		notes = append(notes, api.Finding{
-			Rule: "pending-wipe", Note: true, Nodes: nodes[w], Others: []string{}, State: nodestate.Up, Evidence: []string{},
+			Rule: "pending-wipe", Note: true, Nodes: nodes[w], Others: []string{}, State: state.Up, Evidence: []string{},
 			Problem: "has a pending wipe", Cause: "the next boot erases " + w.data,
 			Remedies: published(subjects.Remedies(advice)),
 		})

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 )
 
@@ -24,7 +24,7 @@ func TestNoteAboutChangedSettings(t *testing.T) {
 	cases["reload"] = "without evidence" // the node gets the command, which has no effect on a boot
 	for words, want := range cases {
 		s := newStory(t, "1m", strings.Fields(words)...)
-		f := Facts{Now: now, Inventory: s.View(), Selected: []string{"node001"}, States: []nodestate.NodeState{{Name: "node001", State: nodestate.Up}}}
+		f := Facts{Now: now, Inventory: s.View(), Selected: []string{"node001"}, States: []state.NodeState{{Name: "node001", State: state.Up}}}
 		got := ""
 		for _, note := range Notes(f) {
 			got += append(note.Evidence, "without evidence")[0]
@@ -43,11 +43,11 @@ func TestNoteNamesOnlyAffectedNodes(t *testing.T) {
 		for n := range s.View().Nodes() {
 			s.install(t, s.ago, n)
 			f.Selected = append(f.Selected, n.Name)
-			f.States = append(f.States, nodestate.NodeState{Name: n.Name, State: nodestate.Up})
+			f.States = append(f.States, state.NodeState{Name: n.Name, State: state.Up})
 		}
 		s.play(word)
 		f.Inventory = s.View()
-		if got := inventory.CompressHostlist(Notes(f)[0].Nodes); got != want {
+		if got := hostlist.Compress(Notes(f)[0].Nodes); got != want {
 			t.Errorf("%s: a note for %s, want %s", word, got, want)
 		}
 	}

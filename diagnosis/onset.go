@@ -33,7 +33,7 @@ func (n *node) onset(stable time.Duration) onset {
 	if len(n.boots) == 0 || n.status.Stage == "" {
 		return o
 	}
-	if n.state.State == nodestate.Down && !n.stoppedAtStart() {
+	if n.state.State == state.Down && !n.stoppedAtStart() {
 		present := n.boots[len(n.boots)-1]
 		o.from = present.Start
 		o.worked[present.Version] = true
@@ -41,9 +41,9 @@ func (n *node) onset(stable time.Duration) onset {
 	}
 	o.first = n.firstBadBoot()
 	o.bad = n.boots[o.first]
-	o.to = nodestate.LastSettings(o.bad)
+	o.to = state.LastSettings(o.bad)
 	for i, b := range n.boots[:o.first] {
-		if n.state.State == nodestate.Up || n.state.State == nodestate.Booted { // only a redeployment has tested these systems
+		if n.state.State == state.Up || n.state.State == state.Booted { // only a redeployment has tested these systems
 			if n.wasRejected(i) {
 				continue
 			}
@@ -52,10 +52,10 @@ func (n *node) onset(stable time.Duration) onset {
 		if !n.wasGood(i, n.example(), stable) {
 			continue
 		}
-		if boothistory.IsLocal(b) && !n.isLocal { // the disk had the settings of its installation
-			b, _ = nodestate.LastInstallation(n.boots[:i])
+		if history.IsLocal(b) && !n.isLocal { // the disk had the settings of its installation
+			b, _ = state.LastInstallation(n.boots[:i])
 		}
-		o.from = nodestate.Configured(b)
+		o.from = state.Configured(b)
 		o.worked[b.Version] = b.Version != ""
 	}
 	o.others = n.othersRunning(o.bad.Version)
@@ -81,8 +81,8 @@ func (n *node) firstBadBoot() int {
 	}
 	// An attempt to repair the problem is not the cause. So the problem begins with the first boot that has the same end.
 	// But a short boot that has started its system looks the same with and without the problem.
-	started := n.hasStarted() || boothistory.Reached(example, inventory.StageUp) || boothistory.Reached(example, plan.StageSuccess) && n.pingEvidence() == nil
-	for !started && first > 0 && endsLike(n.boots[first-1], example) && !n.wasGood(first-1, example, nodestate.Stable) {
+	started := n.hasStarted() || history.Reached(example, inventory.StageUp) || history.Reached(example, plan.StageSuccess) && n.pingEvidence() == nil
+	for !started && first > 0 && endsLike(n.boots[first-1], example) && !n.wasGood(first-1, example, state.Stable) {
 		first--
 	}
 	return first
@@ -90,7 +90,7 @@ func (n *node) firstBadBoot() int {
 
 // endsLike reports whether two boots have ended in the same way.
 func endsLike(a, b inventory.Boot) bool {
-	return nodestate.LastStage(a) == nodestate.LastStage(b) && a.Failed == b.Failed &&
+	return state.LastStage(a) == state.LastStage(b) && a.Failed == b.Failed &&
 		api.Pattern(inventory.LastLine(a.Message)) == api.Pattern(inventory.LastLine(b.Message))
 }
 
@@ -101,11 +101,11 @@ func (n *node) wasGood(i int, bad inventory.Boot, stable time.Duration) bool {
 	if n.wasAccepted(i) {
 		return true
 	}
-	if boothistory.Reached(b, inventory.StageUp) {
-		return !boothistory.Reached(bad, inventory.StageUp) && !n.hasStarted() || nodestate.UpTime(b, end) >= stable
+	if history.Reached(b, inventory.StageUp) {
+		return !history.Reached(bad, inventory.StageUp) && !n.hasStarted() || state.UpTime(b, end) >= stable
 	}
 	installed, ok := b.At(plan.StageSuccess)
-	if !ok || !boothistory.Reached(bad, plan.StageSuccess) {
+	if !ok || !history.Reached(bad, plan.StageSuccess) {
 		return ok
 	}
 	// Without answers to pings in any boot, the time is the only sign of a working system.

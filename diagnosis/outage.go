@@ -56,7 +56,7 @@ func (s *site) findOutages() {
 // somebody may have restarted the machine a few times, and then unplugged it.
 func (n *node) silentSince() time.Time {
 	power, _ := n.askedPower()
-	hasLoopEnded := n.state.State == nodestate.Looping && !n.status.Up && power == bmcSilent
+	hasLoopEnded := n.state.State == state.Looping && !n.status.Up && power == bmcSilent
 	switch {
 	case n.hasFallenSilent():
 		return n.state.Since

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
 )
@@ -20,7 +21,7 @@ var (
 )
 
 func hosts(t *testing.T, list string) []string {
-	names, err := inventory.ExpandHostlist(list)
+	names, err := hostlist.Expand(list)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,11 +86,11 @@ func TestOutages(t *testing.T) {
 				}
 			}
 			for n := range f.Inventory.Nodes() {
-				state := nodestate.NodeState{Name: n.Name, State: nodestate.Up}
+				nodeState := state.NodeState{Name: n.Name, State: state.Up}
 				if at, isDown := since[n.Name]; isDown {
-					state.State, state.Since = nodestate.Down, at
+					nodeState.State, nodeState.Since = state.Down, at
 				}
-				f.States = append(f.States, state)
+				f.States = append(f.States, nodeState)
 			}
 			for list, answer := range tt.bmcs {
 				for _, name := range hosts(t, list) {
@@ -102,7 +103,7 @@ func TestOutages(t *testing.T) {
 			all := Explain(f)
 			var got []string
 			for _, found := range all {
-				got = append(got, found.Rule+" "+inventory.CompressHostlist(found.Nodes))
+				got = append(got, found.Rule+" "+hostlist.Compress(found.Nodes))
 			}
 			if strings.Join(got, "; ") != tt.want {
 				t.Fatalf("findings %q, want %s", got, tt.want)
@@ -129,9 +130,9 @@ func TestResetDuringABoot(t *testing.T) {
 		e.Last = e.Time
 		c.facts.Events = append(c.facts.Events, e)
 	}
-	ruleFor(t, "loader-not-started", c.explain(nodestate.NodeState{State: nodestate.Booting}, "node001"))
+	ruleFor(t, "loader-not-started", c.explain(state.NodeState{State: state.Booting}, "node001"))
 	c.report(t, time.Minute, inventory.Status{SwitchedOn: now.Add(-time.Minute)})
-	ruleFor(t, ruleBooting, c.explain(nodestate.NodeState{State: nodestate.Booting}, "node001"))
+	ruleFor(t, ruleBooting, c.explain(state.NodeState{State: state.Booting}, "node001"))
 }
 
 func TestOutageAfterRestartsByHand(t *testing.T) {
@@ -142,9 +143,9 @@ func TestOutageAfterRestartsByHand(t *testing.T) {
 	}
 	all := Explain(Facts{
 		Now: now, Inventory: c.View(), Power: map[string]api.PowerResult{"node001": noAnswer, "node002": noAnswer},
-		States: []nodestate.NodeState{
-			{Name: "node001", State: nodestate.Looping, Since: now.Add(-30 * time.Minute)},
-			{Name: "node002", State: nodestate.Down, Since: now.Add(-7 * time.Minute)},
+		States: []state.NodeState{
+			{Name: "node001", State: state.Looping, Since: now.Add(-30 * time.Minute)},
+			{Name: "node002", State: state.Down, Since: now.Add(-7 * time.Minute)},
 		},
 	})
 	if len(all) != 1 || all[0].Rule != "no-power" || len(all[0].Nodes) != 2 {

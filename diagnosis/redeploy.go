@@ -7,15 +7,15 @@ import (
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/history"
-	"github.com/clustervision/luna/node/present"
 	"github.com/clustervision/luna/node/state"
+
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
 // This file uses the records of luna node redeploy.
 
-func (n *node) lastFailure() inventory.Failure { return present.Failure(n.site.Inventory, n.Node) }
+func (n *node) lastFailure() inventory.Failure { return state.Failure(n.site.Inventory, n.Node) }
 
 // bootAt returns the index of the boot during which a result was recorded, or -1.
 func (n *node) bootAt(at time.Time) int {
@@ -28,13 +28,13 @@ func (n *node) bootAt(at time.Time) int {
 }
 
 // isRejected reports whether a redeployment has failed with the present boot.
-func (n *node) isRejected() bool { return nodestate.IsRejected(n.site.Inventory, n.Node) }
+func (n *node) isRejected() bool { return state.IsRejected(n.site.Inventory, n.Node) }
 
 // repeatsFailure reports whether a canary has booted its failed change again.
 func (n *node) repeatsFailure() bool {
 	f := n.lastFailure()
 	hasSameVersion := f.Reason != "" && f.System.Version == n.state.Version
-	return hasSameVersion && nodestate.MayRun(n.state) && canary.FailedWith(n.site.Inventory, n.Node) != ""
+	return hasSameVersion && state.MayRun(n.state) && canary.FailedWith(n.site.Inventory, n.Node) != ""
 }
 
 // wasAccepted reports whether a redeployment has found a boot healthy, by the test that the node fails now.
@@ -44,7 +44,7 @@ func (n *node) wasAccepted(boot int) bool {
 
 // hasStarted reports whether the system of the node runs. A redeployment can end before the first ping.
 func (n *node) hasStarted() bool {
-	return n.state.State == nodestate.Up || n.state.State == nodestate.Booted && n.isRejected()
+	return n.state.State == state.Up || n.state.State == state.Booted && n.isRejected()
 }
 
 func failedRedeployment(n *node) *match {
@@ -58,7 +58,7 @@ func failedRedeployment(n *node) *match {
 		m.output = []string{f.Reason}
 	}
 	// In all other cases, a more exact finding has the changes.
-	looksWell := n.state.State == nodestate.Booted || n.state.State == nodestate.Up && !n.site.RefusesSSH[n.Name]
+	looksWell := n.state.State == state.Booted || n.state.State == state.Up && !n.site.RefusesSSH[n.Name]
 	if looksWell && !f.NoBoot && (f.Check != "" || lacksSetup(n) == nil) {
 		m.fields = softwareFields + " " + networkFields
 	}
@@ -67,7 +67,7 @@ func failedRedeployment(n *node) *match {
 
 // runsFailedChange matches a node that has got a failed change outside of a rollout.
 func runsFailedChange(n *node) *match {
-	if n.isRejected() || n.repeatsFailure() || !nodestate.MayRun(n.state) {
+	if n.isRejected() || n.repeatsFailure() || !state.MayRun(n.state) {
 		return nil
 	}
 	canaries := canary.FailedWith(n.site.Inventory, n.Node)
@@ -91,7 +91,7 @@ func (n *node) othersRunning(version string) (count int) {
 		return 0
 	}
 	count = n.site.goodRuns(n.Group)[version]
-	if boothistory.RanWell(inv, n.Node) == version {
+	if history.RanWell(inv, n.Node) == version {
 		count--
 	}
 	return count
@@ -102,7 +102,7 @@ func (s *site) goodRuns(group inventory.ID) map[string]int {
 	if s.ranWell[group] == nil {
 		s.ranWell[group] = map[string]int{}
 		for n := range s.Inventory.NodesOf(group) {
-			s.ranWell[group][boothistory.RanWell(s.Inventory, n)]++
+			s.ranWell[group][history.RanWell(s.Inventory, n)]++
 		}
 	}
 	return s.ranWell[group]
@@ -126,7 +126,7 @@ func (n *node) wasRejected(boot int) bool {
 // hasProvenVersion reports whether a boot has installed a version that has passed the test that the node fails now.
 func (n *node) hasProvenVersion(b inventory.Boot) bool {
 	check := n.lastFailure().Check
-	return boothistory.Reached(b, plan.StageSuccess) && slices.ContainsFunc(n.site.Inventory.Proof(b.Version).Trials, func(t inventory.Trial) bool {
+	return history.Reached(b, plan.StageSuccess) && slices.ContainsFunc(n.site.Inventory.Proof(b.Version).Trials, func(t inventory.Trial) bool {
 		return t.Returned && (t.SSH || !n.site.RefusesSSH[n.Name]) && (check == "" || slices.Contains(t.Checks, check))
 	})
 }

@@ -44,7 +44,7 @@ func TestFailedRedeployment(t *testing.T) {
 		"mode 1m pack no-boot":                  "",
 	} {
 		s := newStory(t, "2h", strings.Fields(words)...)
-		f := s.finding("failed-redeployment", nodestate.Up)
+		f := s.finding("failed-redeployment", state.Up)
 		if s.blamed(f) != blamed || strings.Contains(fmt.Sprint(f.Remedies), "rollback") != strings.Contains(blamed, "pack") {
 			t.Errorf("%s: changes %q, want %q: %v", words, s.blamed(f), blamed, f.Remedies)
 		}
@@ -58,7 +58,7 @@ func TestFailedRedeployment(t *testing.T) {
 func TestEndOfAFailedRedeployment(t *testing.T) {
 	for _, end := range []string{"1m", "healthy"} {
 		s := newStory(t, "2h", "mode", "1m", "failed", end)
-		if all := s.explain(nodestate.NodeState{State: nodestate.Up}, "node001"); len(all) > 0 {
+		if all := s.explain(state.NodeState{State: state.Up}, "node001"); len(all) > 0 {
 			t.Errorf("after %s: %+v", end, all)
 		}
 	}
@@ -70,7 +70,7 @@ func TestRetriesBeforeTheFirstPing(t *testing.T) {
 	s.report(t, s.ago-2*time.Second, inventory.Status{Stage: plan.StageSuccess, Version: s.version})
 	s.ago -= time.Minute
 	s.record("failed")
-	if f := s.finding("failed-redeployment", nodestate.Booted); s.blamed(f) != "mode" {
+	if f := s.finding("failed-redeployment", state.Booted); s.blamed(f) != "mode" {
 		t.Errorf("changes %q: %v", s.blamed(f), f.Remedies)
 	}
 }
@@ -100,7 +100,7 @@ func TestVersionOfOtherNodesIsNotSuspected(t *testing.T) {
 	s.runOn("node002")
 	s.runOn("node003")
 	s.blame(inventory.SuspectMachine)
-	f := s.finding("failed-redeployment", nodestate.Up)
+	f := s.finding("failed-redeployment", state.Up)
 	evidence := "2 other nodes run version " + s.version + ": suspect the machine"
 	if s.blamed(f) != "" || strings.Contains(fmt.Sprint(f.Remedies), "rollback") || !slices.Contains(f.Evidence, evidence) {
 		t.Errorf("changes %q, evidence %q, remedies %v", s.blamed(f), f.Evidence, f.Remedies)
@@ -113,7 +113,7 @@ func TestProvenVersionIsNotSuspected(t *testing.T) {
 	proof := s.View().Proof(s.version)
 	proof.Trials = []inventory.Trial{{Returned: true, SSH: true}}
 	s.do(t, s.ago, inventory.RecordRollout{Proofs: []inventory.Proof{proof}})
-	if f := s.finding("failed-redeployment", nodestate.Up); strings.Contains(fmt.Sprint(f.Remedies), "rollback") {
+	if f := s.finding("failed-redeployment", state.Up); strings.Contains(fmt.Sprint(f.Remedies), "rollback") {
 		t.Errorf("remedies %v", f.Remedies)
 	}
 }
@@ -122,8 +122,8 @@ func TestNodeWithAFailedVersion(t *testing.T) {
 	s := newStory(t, "2h", "pack", "1m", "failed")
 	s.runOn("node002")
 	s.blame(inventory.SuspectVersion)
-	up := nodestate.NodeState{Name: "node002", State: nodestate.Up, Up: true}
-	facts := Facts{Now: now, Inventory: s.View(), Selected: []string{up.Name}, States: []nodestate.NodeState{up}}
+	up := state.NodeState{Name: "node002", State: state.Up, Up: true}
+	facts := Facts{Now: now, Inventory: s.View(), Selected: []string{up.Name}, States: []state.NodeState{up}}
 	if f := ruleFor(t, "failed-change", Explain(facts)); !strings.HasSuffix(f.Cause, "the canary node001") {
 		t.Errorf("%+v", f)
 	}

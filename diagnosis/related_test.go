@@ -34,7 +34,7 @@ func TestRelated(t *testing.T) {
 			}
 		}
 		for _, name := range related {
-			f.States = append(f.States, nodestate.NodeState{Name: name, State: nodestate.New})
+			f.States = append(f.States, state.NodeState{Name: name, State: state.New})
 		}
 		evidence := Explain(f)[0].Evidence
 		if slices.Contains(evidence, "1000 of 3000 nodes were compared: luna why lists all nodes with this problem") != (size > maxCompared) {

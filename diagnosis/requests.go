@@ -140,7 +140,7 @@ const portSettings = "The boot network must be the native VLAN of the port, beca
 
 // isOff also applies to a machine that was switched off during a boot.
 func isOff(n *node) *match {
-	if n.state.State == nodestate.Off && n.power() != "on" {
+	if n.state.State == state.Off && n.power() != "on" {
 		return because("an administrator switched the machine off " + n.site.ago(n.state.Since))
 	}
 	if !n.probablyHas("off") {
@@ -343,14 +343,14 @@ func waitsForInstaller(n *node) *match {
 	if n.status.SwitchedOn.After(n.status.Time) { // the restart has ended that boot
 		return nil
 	}
-	if loop := n.loop(); len(loop) >= 2 && !strings.HasPrefix(nodestate.LastStage(loop[len(loop)-2]), "boot.") {
+	if loop := n.loop(); len(loop) >= 2 && !strings.HasPrefix(state.LastStage(loop[len(loop)-2]), "boot.") {
 		return nil
 	}
-	if n.status.Stage != inventory.StageRequest || n.status.MayRun() || n.state.Queued > 0 || n.state.State == nodestate.Booting && n.site.Now.Sub(n.status.Time) < kernelTimeout {
+	if n.status.Stage != inventory.StageRequest || n.status.MayRun() || n.state.Queued > 0 || n.state.State == state.Booting && n.site.Now.Sub(n.status.Time) < kernelTimeout {
 		return nil
 	}
 	m := because(fmt.Sprintf("the machine received its boot script from head %s %s", n.status.Head, n.site.ago(n.status.Time)))
-	if n.status.Message == nodestate.MessageKexec {
+	if n.status.Message == state.MessageKexec {
 		m = because("luna node redeploy began a kexec " + n.site.ago(n.status.Time) + ": some network cards work only after a reset")
 	} else if last, _ := n.step(); last.Type == api.EventFile {
 		m.evidence = append(m.evidence, n.site.describe(last))

@@ -216,7 +216,7 @@ func lacksMemory(n *node) *match {
 	switch {
 	case m == nil:
 		return nil
-	case n.group != nil && bootpath.Root(n.group.GroupSettings) == plan.RootCompressed:
+	case n.group != nil && method.Root(n.group.GroupSettings) == plan.RootCompressed:
 		return m.with("alternative", "a disk for the root")
 	}
 	return m.with("alternative", "root=compressed, or a disk for the root")

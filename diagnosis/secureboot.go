@@ -132,7 +132,7 @@ func lacksSignedLoader(n *node) *match {
 	if chain == "" {
 		return nil
 	}
-	reason := bootpath.MissingLoader(chain, n.image.Name, files)
+	reason := method.MissingLoader(chain, n.image.Name, files)
 	if reason == "" {
 		return nil
 	}
@@ -190,7 +190,7 @@ func repeatsShim(n *node) *match {
 // withIssuers adds the CAs of a shim to the evidence, if they are known.
 func withIssuers(m *match, files inventory.SignedBoot) *match {
 	if len(files.ShimIssuers) > 0 {
-		m.evidence = append(m.evidence, "the shim is signed under "+bootpath.CAList(files.ShimIssuers))
+		m.evidence = append(m.evidence, "the shim is signed under "+method.CAList(files.ShimIssuers))
 	}
 	return m
 }
@@ -211,7 +211,7 @@ func hasRefusedShim(n *node) *match {
 // lacksShimCA needs a boot that stops at the shim of the osimage, because the firmware may have got the CA after its last report.
 func lacksShimCA(n *node) *match {
 	chain, files := signedBoot(n)
-	hardware := bootpath.DistrustsShim(n.site.Inventory, n.Node, files)
+	hardware := method.DistrustsShim(n.site.Inventory, n.Node, files)
 	if chain == "" || hardware == nil {
 		return nil
 	}
@@ -223,8 +223,8 @@ func lacksShimCA(n *node) *match {
 	if m == nil {
 		return nil
 	}
-	m.evidence = append(m.evidence, "at the last installation, the firmware trusted "+bootpath.CAList(hardware.UEFICAs))
-	return m.with("issuers", bootpath.CAList(files.ShimIssuers))
+	m.evidence = append(m.evidence, "at the last installation, the firmware trusted "+method.CAList(hardware.UEFICAs))
+	return m.with("issuers", method.CAList(files.ShimIssuers))
 }
 
 func lacksHTTP(n *node) *match {

@@ -62,11 +62,11 @@ func secureBootScenes() []scene {
 			s.GRUB, s.Problem = inventory.Artifact{}, "the tree has no signed GRUB: install grub2-efi-x64 in the image"
 		})},
 		{rule: "signed-ipxe-missing", document: withIPXE, version: signed(nil), reports: dhcpOnly, events: unsignedIPXE},
-		{rule: "kernel-signature", document: withGRUB, version: signed(nil), reports: refused(released.KernelRefused + of + "the kernel has no signature"), state: nodestate.Failed},
+		{rule: "kernel-signature", document: withGRUB, version: signed(nil), reports: refused(released.KernelRefused + of + "the kernel has no signature"), state: state.Failed},
 		{rule: "kernel-signature", document: withIPXE, version: signed(func(s *inventory.SignedBoot) { s.UnsignedKernel = true }), reports: started, events: []api.Event{pxe}},
 		{rule: "kernel-signature", document: withIPXE, version: signed(nil), reports: started, events: []api.Event{pxe, imageShim, imageShim, imageShim}},
 		{rule: "kernel-signature", reports: started, facts: console("error: bad shim signature.")},
-		{rule: "grub-initrd", document: withGRUB, version: signed(nil), reports: refused(released.InitrdRefused + of + "the firmware has too little memory"), state: nodestate.Failed},
+		{rule: "grub-initrd", document: withGRUB, version: signed(nil), reports: refused(released.InitrdRefused + of + "the firmware has too little memory"), state: state.Failed},
 		{rule: "grub-without-http", document: withGRUB, version: signed(func(s *inventory.SignedBoot) { s.NoHTTP = true }), reports: dhcpOnly, events: []api.Event{ask("HTTP boot", dir+"shimx64.efi"), shim, grub}},
 		{rule: "shim-not-started", document: withGRUB, version: signed(nil), reports: dhcpOnly, events: []api.Event{pxe, shim, ask("HTTP boot", dir+"shimx64.efi")}},
 		{rule: "signed-loader-not-started", document: withGRUB, version: signed(nil), reports: dhcpOnly, events: []api.Event{pxe, shim, grub}},

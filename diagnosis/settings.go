@@ -67,7 +67,7 @@ var settingRules = []rule{
 // beforeInstaller limits a function to nodes whose installer has not started.
 func beforeInstaller(find func(*node) *match) func(*node) *match {
 	return func(n *node) *match {
-		if n.group == nil || n.status.Stage != "" && !strings.HasPrefix(n.status.Stage, "boot.") || n.state.State == nodestate.Down {
+		if n.group == nil || n.status.Stage != "" && !strings.HasPrefix(n.status.Stage, "boot.") || n.state.State == state.Down {
 			return nil
 		}
 		m := find(n)
@@ -79,7 +79,7 @@ func beforeInstaller(find func(*node) *match) func(*node) *match {
 }
 
 func inService(n *node) *match {
-	if n.state.State != nodestate.Service && !nodestate.InService(&n.status) {
+	if n.state.State != state.Service && !state.InService(&n.status) {
 		return nil
 	}
 	return because("the node received its boot script " + n.site.ago(n.status.Time))
@@ -116,7 +116,7 @@ func lacksDHCP(n *node) *match {
 }
 
 // hasPassedDHCP reports whether the node boots in time with an address, which can be from the DHCP server of the site.
-func (n *node) hasPassedDHCP() bool { return n.state.State == nodestate.Booting && n.state.Stage != "" }
+func (n *node) hasPassedDHCP() bool { return n.state.State == state.Booting && n.state.Stage != "" }
 
 func lacksHolder(n *node) *match {
 	if n.network == nil || !n.network.ServesDHCP() || n.hasPassedDHCP() {

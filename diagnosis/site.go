@@ -13,7 +13,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/state"
-	"github.com/clustervision/luna/rollout/reach"
+	"github.com/clustervision/luna/rollout/outdated"
 )
 
 // site has the facts in the form that the rules need.
@@ -27,7 +27,7 @@ type site struct {
 	bootingIn map[string][]api.Machine // unknown machines that boot at present, by network
 	ports     map[string]api.PortMAC   // place of each node in the bridge tables of the switches, by name
 	explained map[inventory.MAC]bool   // unknown machines that the finding of a node contains
-	changes   *reach.Log
+	changes   *outdated.Log
 	undos     map[uint64]undoFacts            // by log entry
 	ranWell   map[inventory.ID]map[string]int // results of goodRuns
 	warnings  []finding.Warning               // of the cluster
@@ -51,7 +51,7 @@ type place struct {
 type node struct {
 	*inventory.Node
 	site       *site
-	state      nodestate.NodeState
+	state      state.NodeState
 	staysLocal bool             // the heads send the node to its disk at its next boot
 	status     inventory.Status // zero if the node has never reported
 	boots      []inventory.Boot // the newest last
@@ -86,12 +86,12 @@ func newSite(f Facts) *site {
 			s.selected[name] = true
 		}
 	}
-	for _, state := range f.States {
-		of, ok := f.Inventory.Node(state.Name)
+	for _, nodeState := range f.States {
+		of, ok := f.Inventory.Node(nodeState.Name)
 		if !ok {
 			continue // deleted in the meantime
 		}
-		n := &node{Node: of, site: s, state: state}
+		n := &node{Node: of, site: s, state: nodeState}
 		n.group, _ = f.Inventory.GroupByID(of.Group)
 		if n.group != nil {
 			n.network, _ = f.Inventory.NetworkByID(bootNetwork(f.Inventory, n.group))
@@ -99,14 +99,14 @@ func newSite(f Facts) *site {
 		}
 		n.staysLocal = f.Inventory.BootsLocally(of)
 		if status, ok := f.Inventory.Status(of.ID); ok {
-			n.status, n.boots, n.isLocal = *status, boothistory.Boots(status), boothistory.InLocalBoot(of, status)
+			n.status, n.boots, n.isLocal = *status, history.Boots(status), history.InLocalBoot(of, status)
 			last := status.Reported().Stage
 			s.works[of.Group] = s.works[of.Group] || last != "" && !strings.HasPrefix(last, "boot.")
 		}
-		if n.network != nil && n.state.State == nodestate.Up {
+		if n.network != nil && n.state.State == state.Up {
 			s.answers[n.network.ID] = true
 		}
-		if n.network != nil && n.state.State == nodestate.Down {
+		if n.network != nil && n.state.State == state.Down {
 			s.silent[n.network.ID]++
 		}
 		s.nodes, s.byName[of.Name] = append(s.nodes, n), n
@@ -116,7 +116,7 @@ func newSite(f Facts) *site {
 		}
 	}
 	s.findOutages()
-	s.changes = reach.NewLog(f.Inventory)
+	s.changes = outdated.NewLog(f.Inventory)
 	for _, e := range f.Events {
 		switch n, ok := s.byName[e.Node]; {
 		case ok && e.Type == api.EventDHCP && e.Firmware == "" && !e.Failed:
@@ -196,14 +196,14 @@ func (n *node) isSeen() bool {
 
 // hasMissedStart reports whether the node is down because no boot has followed the command to start.
 func (n *node) hasMissedStart() bool {
-	return n.state.State == nodestate.Down && n.state.Stage == nodestate.StagePowerOn
+	return n.state.State == state.Down && n.state.Stage == state.StagePowerOn
 }
 
 // hasFallenSilent reports whether the node is down because its running system no longer answers.
-func (n *node) hasFallenSilent() bool { return n.state.State == nodestate.Down && !n.hasMissedStart() }
+func (n *node) hasFallenSilent() bool { return n.state.State == state.Down && !n.hasMissedStart() }
 
 // owesBoot reports whether the heads wait for the begin of a boot: the first boot, or the boot after a command to start.
-func (n *node) owesBoot() bool { return n.state.State == nodestate.New || n.hasMissedStart() }
+func (n *node) owesBoot() bool { return n.state.State == state.New || n.hasMissedStart() }
 
 // hasBMC reports whether Luna can switch the machine on and off.
 func (n *node) hasBMC() bool {

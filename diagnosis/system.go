@@ -92,11 +92,11 @@ func saysNotBootable(n *node) *match {
 }
 
 func returnsToNetwork(n *node) *match {
-	if !n.isLocal || n.state.State != nodestate.Stalled || len(n.boots) == 0 {
+	if !n.isLocal || n.state.State != state.Stalled || len(n.boots) == 0 {
 		return nil
 	}
 	b := n.boots[len(n.boots)-1]
-	if !nodestate.ReturnsToNetwork(b) {
+	if !state.ReturnsToNetwork(b) {
 		return nil
 	}
 	m := because("the first request of this boot came " + n.site.ago(b.Start))
@@ -113,7 +113,7 @@ func isSilentOnDisk(n *node) *match {
 
 // isSilent reports whether the operating system has had the time to start, and has not answered a ping.
 func (n *node) isSilent() bool {
-	return (n.state.State == nodestate.Stalled || n.state.State == nodestate.Booted) && n.site.Now.Sub(n.status.Time) >= nodestate.StartTime()
+	return (n.state.State == state.Stalled || n.state.State == state.Booted) && n.site.Now.Sub(n.status.Time) >= state.StartTime()
 }
 
 // diskEvidence describes what the heads know about the disk of a node with a local boot.
@@ -123,7 +123,7 @@ func (n *node) diskEvidence() []string {
 		reason = "is installed"
 	}
 	list := []string{"the node " + reason + ", and was sent to its disk " + n.site.ago(n.status.Time)}
-	switch version := boothistory.Installed(&n.status); {
+	switch version := history.Installed(&n.status); {
 	case version == "":
 		list = append(list, "the heads know no complete installation of the node")
 	case !n.installsOnDisk():
@@ -138,14 +138,14 @@ func (n *node) installsOnDisk() bool {
 	if n.group == nil {
 		return false
 	}
-	root := bootpath.Root(n.group.GroupSettings)
+	root := method.Root(n.group.GroupSettings)
 	return root == plan.RootScript || root == plan.RootDisk
 }
 
 // pingEvidence names the last boot in which the node has answered pings.
 func (n *node) pingEvidence() []string {
 	for _, b := range slices.Backward(n.boots) {
-		if boothistory.Reached(b, inventory.StageUp) {
+		if history.Reached(b, inventory.StageUp) {
 			return []string{"the node has answered pings after an earlier boot, " + n.site.ago(b.Start)}
 		}
 	}
@@ -154,7 +154,7 @@ func (n *node) pingEvidence() []string {
 
 func restartsFromDisk(n *node) *match {
 	loop := n.loop()
-	if len(loop) < 2 || !boothistory.IsLocal(loop[len(loop)-2]) {
+	if len(loop) < 2 || !history.IsLocal(loop[len(loop)-2]) {
 		return nil
 	}
 	return n.withGroup(because(n.recentBoots()...))
@@ -193,7 +193,7 @@ func namedInterfaces(n *node) (names []string) {
 }
 
 func refusesSSH(n *node) *match {
-	if !n.site.RefusesSSH[n.Name] || n.state.State != nodestate.Up {
+	if !n.site.RefusesSSH[n.Name] || n.state.State != state.Up {
 		return nil
 	}
 	system := "the system on the disk"

@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
-	"github.com/clustervision/luna/rollout/reach"
+	"github.com/clustervision/luna/rollout/outdated"
 )
 
 // isPinned reports whether the node or its group has the field version. A pack does not change the version of such a node.
@@ -54,14 +54,14 @@ func lacksPromotion(n *node) *match {
 }
 
 // versionFields are the settings that have an effect only through the version of a boot.
-var versionFields = []string{reach.Pack, "version", "withdrawn", "kernver", "dracutmodules"}
+var versionFields = []string{outdated.Pack, "version", "withdrawn", "kernver", "dracutmodules"}
 
-func isPack(e reach.Edit) bool { return e.Field == reach.Pack }
+func isPack(e outdated.Edit) bool { return e.Field == outdated.Pack }
 
 // withoutOtherVersions removes the changes that have not led to the version of the bad boot, or that have led to a good version.
-func (n *node) withoutOtherVersions(effects []reach.Edit, o onset) []reach.Edit {
+func (n *node) withoutOtherVersions(effects []outdated.Edit, o onset) []outdated.Edit {
 	if o.worked[o.bad.Version] {
-		return slices.DeleteFunc(effects, func(e reach.Edit) bool { return slices.Contains(versionFields, e.Field) })
+		return slices.DeleteFunc(effects, func(e outdated.Edit) bool { return slices.Contains(versionFields, e.Field) })
 	}
 	var booted uint64 // log entry of the pack
 	for _, e := range effects {
@@ -69,7 +69,7 @@ func (n *node) withoutOtherVersions(effects []reach.Edit, o onset) []reach.Edit 
 			booted = e.Entry.ID
 		}
 	}
-	return slices.DeleteFunc(effects, func(e reach.Edit) bool {
+	return slices.DeleteFunc(effects, func(e outdated.Edit) bool {
 		if !isPack(e) {
 			return false
 		}
@@ -140,7 +140,7 @@ func rollback(n *node, o onset) remedies {
 	inv := n.site.Inventory
 	if n.state.Outdated { // after a rollback or a further pack
 		effect := "install version " + n.state.Wanted + ", which has replaced the version with the problem"
-		if n.state.State == nodestate.Up {
+		if n.state.State == state.Up {
 			return n.installing(try("luna node redeploy {nodes}", effect, restarts))
 		}
 		return remedies{try("lpower {nodes} reset", effect, restarts, needsBMC)}
@@ -161,7 +161,7 @@ func rollback(n *node, o onset) remedies {
 	command := "luna osimage rollback " + n.image.Name
 	// The previous version may have the problem too.
 	for _, b := range slices.Backward(n.boots) {
-		isGood := o.worked[b.Version] || o.from.IsZero() && boothistory.Reached(b, inventory.StageUp)
+		isGood := o.worked[b.Version] || o.from.IsZero() && history.Reached(b, inventory.StageUp)
 		if b.Version == "" || b.Version == r.Withdrawn[0] || !isGood || n.image.IsWithdrawn(b.Version) {
 			continue
 		}

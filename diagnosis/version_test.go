@@ -46,7 +46,7 @@ func TestVersionsAndOptions(t *testing.T) {
 				c.report(t, ago, inventory.Status{Stage: inventory.StageRequest})
 				c.report(t, ago-time.Minute, inventory.Status{Stage: plan.StageSuccess, Version: version})
 			}
-			state := nodestate.NodeState{State: nodestate.Looping, Boots: 4, Since: now.Add(-20 * time.Minute), Version: version, Outdated: tc.wanted != "", Wanted: tc.wanted}
+			state := state.NodeState{State: state.Looping, Boots: 4, Since: now.Add(-20 * time.Minute), Version: version, Outdated: tc.wanted != "", Wanted: tc.wanted}
 			f := ruleFor(t, "restarts-after-installation", c.explain(state))
 			reverts := slices.DeleteFunc(f.Remedies, func(r api.Remedy) bool {
 				return !strings.Contains(r.Command, "undo") && !strings.Contains(r.Command, "rollback") && !strings.Contains(r.Command, "reset")

@@ -19,7 +19,7 @@ func noteVersionsThatRan(tx *inventory.Tx) {
 	runners := map[string]int{}
 	withoutPin := map[string]int{}
 	for n := range tx.Nodes() {
-		version := boothistory.RanWell(&tx.Inventory, n)
+		version := history.RanWell(&tx.Inventory, n)
 		runners[version]++
 		g, _ := tx.GroupByID(n.Group)
 		if _, isPinned := inventory.PinOf(g, n); !isPinned {

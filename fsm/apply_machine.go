@@ -35,7 +35,7 @@ func replaceMachine(tx *inventory.Tx, was *inventory.Node, at time.Time) {
 // withoutBoots returns the status for the next machine of a node, with the conclusions from the boots that it loses.
 func withoutBoots(tx *inventory.Tx, n *inventory.Node, s inventory.Status) inventory.Status {
 	next := survive(tx, n, newMachine)
-	next.Installed = boothistory.Installed(&s)
+	next.Installed = history.Installed(&s)
 	if mayFinish(s) { // the heads will refuse its result
 		next.Disks = withLostResult(tx, n, s.Disks, tx.PendingReinstallation(n).Order)
 	}

@@ -75,7 +75,7 @@ func startNetboot(tx *inventory.Tx, c inventory.StartNetboot) error {
 // isLateStart reports whether the report about the start of an entry arrives after another head has reported its failure, or the
 // next boot script. No further report would correct the status.
 func isLateStart(report, known *inventory.Status) bool {
-	return boothistory.Netboot(report) != "" && known.Stage == report.Stage && report.Time.Before(known.Time)
+	return history.Netboot(report) != "" && known.Stage == report.Stage && report.Time.Before(known.Time)
 }
 
 // protectDisks notes that an entry may have written to the disks of a node. A pending order was given for other data, and ends.

@@ -276,8 +276,8 @@ func statusAfter(tx *inventory.Tx, n *inventory.Node, earlier inventory.Status, 
 	if predates(tx, formatRestartsOverSSH) {
 		return statusBefore9(tx, n, earlier, report)
 	}
-	if marked, isLate := boothistory.RecordLate(earlier, report); isLate {
+	if marked, isLate := history.RecordLate(earlier, report); isLate {
 		return marked
 	}
-	return boothistory.RecordInAnyOrder(n, earlier, report.Status)
+	return history.RecordInAnyOrder(n, earlier, report.Status)
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/history"
 )
 
@@ -34,7 +35,7 @@ func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
 		}
 	}
 	slices.SortFunc(older, func(a, b *inventory.ImageVersion) int { return b.Compare(a) })
-	uses := sync.OnceValue(func() map[string]boothistory.Use { return usesOf(tx) })
+	uses := sync.OnceValue(func() map[string]history.Use { return usesOf(tx) })
 	waysBack := waysBackOf(tx, o.ID)
 	kept := 0
 	for _, v := range older {
@@ -92,11 +93,11 @@ func hasReturned(p inventory.Proof) bool {
 }
 
 // usesOf returns the uses that protect versions. The function reads all nodes.
-func usesOf(tx *inventory.Tx) map[string]boothistory.Use {
+func usesOf(tx *inventory.Tx) map[string]history.Use {
 	if isFormat1(tx) {
 		return nil
 	}
-	return boothistory.Uses(&tx.Inventory, tx.Nodes())
+	return history.Uses(&tx.Inventory, tx.Nodes())
 }
 
 func deleteVersion(tx *inventory.Tx, c inventory.DeleteVersion) error {
@@ -111,7 +112,7 @@ func deleteVersion(tx *inventory.Tx, c inventory.DeleteVersion) error {
 	case use.Pins() != "":
 		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s is pinned by %.200s: unset their field version first", v.ID, use.Pins())
 	case use.IsUsed():
-		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s runs on %.200s: install a different version on these nodes first", v.ID, inventory.CompressHostlist(slices.Concat(use.Running, use.Restored)))
+		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s runs on %.200s: install a different version on these nodes first", v.ID, hostlist.Compress(slices.Concat(use.Running, use.Restored)))
 	case bootingGroup(tx, v) != "":
 		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s is promoted for group '%s': promote another version first", v.ID, bootingGroup(tx, v))
 	case isLastGood(tx, v):

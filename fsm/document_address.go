@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // documentAddresses releases, claims and assigns the addresses of the objects in a document.
@@ -402,7 +403,7 @@ func (d *documentAddresses) assign() error {
 			}
 		}
 	}
-	inventory.SortNames(names)
+	hostlist.Sort(names)
 	if err := assignMissing(d.tx, names); err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func (a *storyActor) netbootCommands() map[string][]inventory.Command {
 		start.Entry = entry.ID
 	}
 	installer := &inventory.Netboot{Name: "tool", NetbootSettings: inventory.NetbootSettings{After: new("disk")}}
-	started := inventory.Status{Stage: inventory.StageRequest, Time: a.now, Message: boothistory.NetbootMessage(installer)}
+	started := inventory.Status{Stage: inventory.StageRequest, Time: a.now, Message: history.NetbootMessage(installer)}
 	const tool = `{"netboots": {"tool": {"efi": "FILE", "kernel": "FILE", "initrd": "FILE", "files": "FILE", "kernopts": "a", "script": "#!ipxe", "comment": "c"}}}`
 	return map[string][]inventory.Command{
 		"tool":        apply(strings.ReplaceAll(tool, "FILE", "f@sha256:"+facts.SHA256)),
@@ -68,7 +68,7 @@ func TestNetbootStories(t *testing.T) {
 		disks := inv.StoredStatus(n.ID).Disks
 		for fact, got := range map[string]bool{
 			"once": n.NetbootOnce != 0, "localboot": n.LocalBoot, "foreign": disks.Foreign, "bootable": disks.Bootable,
-			"running": boothistory.Netboot(new(inv.StoredStatus(n.ID))) != "",
+			"running": history.Netboot(new(inv.StoredStatus(n.ID))) != "",
 			"order":   inv.PendingReinstallation(n).Order > 0, "upload": len(slices.Collect(inv.Uploads())) > 0,
 		} {
 			if got != strings.Contains(c.want, fact) {

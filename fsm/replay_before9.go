@@ -13,10 +13,10 @@ func statusBefore9(tx *inventory.Tx, n *inventory.Node, earlier inventory.Status
 		status.Boots = status.AddBoot(earlier)
 		return status
 	}
-	if marked, isLate := boothistory.RecordLate(earlier, report); isLate {
+	if marked, isLate := history.RecordLate(earlier, report); isLate {
 		return marked
 	}
-	return boothistory.Record(n, earlier, report.Status)
+	return history.Record(n, earlier, report.Status)
 }
 
 // disksBefore9 is disksAfter for the formats before 9.

@@ -30,7 +30,7 @@ func defaultOSImage() inventory.OSImageSettings {
 
 const defaultPartScript = "mount -t tmpfs tmpfs /sysroot"
 
-// impliedRoot returns the field root of a group, or else the root that its partscript implies. bootpath.Root has the same rule for boots.
+// impliedRoot returns the field root of a group, or else the root that its partscript implies. method.Root has the same rule for boots.
 func impliedRoot(g *inventory.Group) string {
 	switch {
 	case g.Root != nil:

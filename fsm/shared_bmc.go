@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // This file has the rules for nodes that share a BMC: see inventory.Inventory.BMCOwner.
@@ -192,5 +193,5 @@ func (d *document) checkGuestsDeleted(owner *inventory.Node) error {
 		return nil
 	}
 	return inventory.Errorf(inventory.KindRefused, "node", owner.Name,
-		"node '%s' has the address and the login of the BMC of %s: delete these nodes in the same command, or change their bmc_of first", owner.Name, inventory.CompressHostlist(left))
+		"node '%s' has the address and the login of the BMC of %s: delete these nodes in the same command, or change their bmc_of first", owner.Name, hostlist.Compress(left))
 }

@@ -60,7 +60,7 @@ var statusFields = map[string]event{
 }
 
 // nodeTables has the events that the records of a node survive in the other tables. A record that survives a new machine may describe
-// the earlier one, so its readers ask package node/present, or compare the MAC address in the record.
+// the earlier one, so its readers ask package node/state, or compare the MAC address in the record.
 var nodeTables = []struct {
 	name     string
 	survives event

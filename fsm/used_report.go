@@ -164,7 +164,7 @@ func hasConfiguredBMC(s inventory.Status) bool {
 		return slices.Contains([]problem.Kind{problem.BMC, problem.More, problem.Unknown}, t.Kind)
 	}
 	hasProblem := len(s.Topics) < len(s.Problems) || slices.ContainsFunc(s.Topics, mayBeOfBMC)
-	return !hasProblem && len(s.Boots) > 0 && boothistory.Reached(s.Boots[len(s.Boots)-1], plan.StageSetupBMC)
+	return !hasProblem && len(s.Boots) > 0 && history.Reached(s.Boots[len(s.Boots)-1], plan.StageSetupBMC)
 }
 
 // recordSighting ends the old addresses of an interface that has answered at its present address.
@@ -197,6 +197,6 @@ func isProof(tx *inventory.Tx, n *inventory.Node, s inventory.Sighting) bool {
 	if s.Firmware { // unless an installer has received addresses since
 		return !slices.ContainsFunc(status.Sent, func(sent inventory.Sent) bool { return sent.At.After(s.At) })
 	}
-	from, runs := boothistory.RunsFrom(n, &status)
+	from, runs := history.RunsFrom(n, &status)
 	return runs && s.At.After(from) && s.At.After(status.Time)
 }

@@ -5,7 +5,7 @@
 // and reports the progress to the heads. Then the initrd starts the operating system.
 //
 // The installation is a list of steps (steps.go). Everything that differs between the small initrd, the complete initrd and a
-// simulation is behind one interface (internal/host). Each job has a package below internal.
+// simulation is behind one interface (package host). Each job has a package below this one.
 //
 //   - The installation succeeds only if the artifact has the hashes in the plan and the tree is configured and on disk. A
 //     failed stage is reported with its last output and repeated (see retry.go). Smaller problems, such as a failed command

@@ -35,7 +35,7 @@ func TestInitrdAgreesWithHeads(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if path := bootpath.Of(inv, n, v); in.needsCompleteInitrd() != (path.Initrd == bootpath.SmallComplete) {
+			if path := method.Of(inv, n, v); in.needsCompleteInitrd() != (path.Initrd == method.SmallComplete) {
 				t.Errorf("torrent_if %q, %q: the installer does not follow %+v", torrentIF, other, path)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/plural"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // DocumentVersion is the version of the format of Document.
@@ -167,7 +168,7 @@ func (d *Document) Names(object string) []string {
 // Names returns the names of the objects in natural order: node9 before node10.
 func (o Objects[T]) Names() []string {
 	names := slices.AppendSeq(slices.Grow([]string(nil), len(o)), maps.Keys(o))
-	SortNames(names)
+	hostlist.Sort(names)
 	return names
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -33,7 +34,7 @@ func (d Document) ValidateIn(inv *Inventory) error {
 }
 
 func (o Objects[T]) check(object string, inv *Inventory) error {
-	most := MaxHostlist
+	most := hostlist.MaxNames
 	switch {
 	case object == tNetwork || object == tOSImage:
 		most = MaxCompared
@@ -46,7 +47,7 @@ func (o Objects[T]) check(object string, inv *Inventory) error {
 	var first error // of the lowest name
 	var firstName string
 	for name, p := range o {
-		if first != nil && Natural(name, firstName) > 0 {
+		if first != nil && hostlist.Natural(name, firstName) > 0 {
 			continue
 		}
 		if err := checkPatch(object, name, p, inv); err != nil {

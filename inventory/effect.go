@@ -78,7 +78,7 @@ func describe(object string, names []string) string {
 	case len(names) == 1:
 		return object + " " + names[0]
 	}
-	return fmt.Sprintf("%d %s: %s", len(names), plurals[object], hostlist(names))
+	return fmt.Sprintf("%d %s: %s", len(names), plurals[object], shortHostlist(names))
 }
 
 // Losses returns warnings about side effects of a command: nodes that lose their MAC address to a different node,
@@ -271,7 +271,7 @@ const macsShown = 3
 func (l *losses) text() []string {
 	list := l.macs
 	if len(list) > macsShown {
-		list = []string{fmt.Sprintf("%d nodes have no MAC address now, because other nodes have theirs: %s", len(l.noMAC), hostlist(l.noMAC))}
+		list = []string{fmt.Sprintf("%d nodes have no MAC address now, because other nodes have theirs: %s", len(l.noMAC), shortHostlist(l.noMAC))}
 	}
 	list = append(list, l.cards[:min(len(l.cards), macsShown)]...)
 	if more := len(l.cards) - macsShown; more > 0 {
@@ -282,14 +282,14 @@ func (l *losses) text() []string {
 		if names := l.without[key]; len(names) == 1 {
 			list = append(list, fmt.Sprintf("%s %s loses its address %s%s", object, names[0], l.example[key], in))
 		} else {
-			list = append(list, fmt.Sprintf("%d %s lose their address%s: %s", len(names), plurals[object], in, hostlist(names)))
+			list = append(list, fmt.Sprintf("%d %s lose their address%s: %s", len(names), plurals[object], in, shortHostlist(names)))
 		}
 	}
 	for _, object := range slices.Sorted(maps.Keys(l.moved)) {
 		if names := l.moved[object]; len(names) == 1 {
 			list = append(list, fmt.Sprintf("%s %s gets the address %s", object, names[0], l.example[object]))
 		} else {
-			list = append(list, fmt.Sprintf("%d %s get another address: %s (%s gets %s)", len(names), plurals[object], hostlist(names), names[0], l.example[object]))
+			list = append(list, fmt.Sprintf("%d %s get another address: %s (%s gets %s)", len(names), plurals[object], shortHostlist(names), names[0], l.example[object]))
 		}
 	}
 	return list

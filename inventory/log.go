@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // Entry is an entry of the audit log: a command with the changed objects of administrators.
@@ -211,15 +213,15 @@ func objects(changes []Change) []string {
 			names = append(names, changes[0].Name)
 			changes = changes[1:]
 		}
-		lines = append(lines, object+"/"+hostlist(names))
+		lines = append(lines, object+"/"+shortHostlist(names))
 	}
 	return lines
 }
 
-// hostlist returns the names as a hostlist. For a very long hostlist, hostlist returns the first name and the
+// shortHostlist returns the names as a hostlist. For a very long hostlist, it returns the first name and the
 // number of names.
-func hostlist(names []string) string {
-	text := CompressHostlist(names)
+func shortHostlist(names []string) string {
+	text := hostlist.Compress(names)
 	if len(text) > objectsShown {
 		return fmt.Sprintf("%s,... (%d)", names[0], len(names))
 	}
@@ -241,7 +243,7 @@ func (e *Entry) Touches(object, name string) bool {
 		if name == "" || list == name {
 			return true
 		}
-		if names, err := ExpandHostlist(list); err == nil && slices.Contains(names, name) {
+		if names, err := hostlist.Expand(list); err == nil && slices.Contains(names, name) {
 			return true
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/lazyregexp"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // nameRE matches names that need no quotes in host names, file names, shell scripts and iPXE scripts. Luna 1.2
@@ -13,8 +14,8 @@ import (
 var nameRE = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
 const (
-	// MaxName is the longest name, the limit of a DNS label (RFC 1035 §2.3.4).
-	MaxName = 63
+	// MaxName is the longest name.
+	MaxName = hostlist.MaxName
 	// MaxInterface is the longest name of a network interface in Linux (IFNAMSIZ).
 	MaxInterface = 15
 	// maxHostname is the longest host name in Linux (HOST_NAME_MAX).
@@ -40,8 +41,8 @@ func CheckName(object, name string) error {
 		return checkAccountName(name, name)
 	case len(name) > longest:
 		return invalid(object, shorten(name), "'%s' is too long for a %s name: at most %d characters", shorten(name), object, longest)
-	case !nameRE.MatchString(name) && RangeHint(name) != "":
-		return invalid(object, name, "'%s' cannot name %s. %s", name, withArticle(object), RangeHint(name))
+	case !nameRE.MatchString(name) && hostlist.RangeHint(name) != "":
+		return invalid(object, name, "'%s' cannot name %s. %s", name, withArticle(object), hostlist.RangeHint(name))
 	case !nameRE.MatchString(name):
 		return invalid(object, name, "'%s' cannot name %s: use letters, digits, '.', '_' and '-', and begin with a letter or digit", name, withArticle(object))
 	case slices.Contains(hostnames, object) && !hasValidLabels(name):
@@ -134,4 +135,12 @@ func Move(a netip.Addr, from, to netip.Prefix) (_ netip.Addr, ok bool) {
 	r, _ := netip.AddrFromSlice(dst)
 	first, last := Hosts(to)
 	return r, borrow == 0 && carry == 0 && first.Compare(r) <= 0 && r.Compare(last) <= 0
+}
+
+// shorten truncates a long text for an error message.
+func shorten(list string) string {
+	if len(list) <= 80 {
+		return list
+	}
+	return strings.ToValidUTF8(list[:77], "") + "..."
 }

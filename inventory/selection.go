@@ -13,7 +13,7 @@ import (
 // SelectNodes returns the names of the nodes in a selection, without duplicates and in the order of the selection.
 // A selection contains terms with operators, which are evaluated from left to right:
 //
-//	node[001-003,007]   names, as a hostlist: see ExpandHostlist
+//	node[001-003,007]   names, as a hostlist: see hostlist.Expand
 //	*, gpu*, n00?       all nodes, or those whose names match a pattern, sorted by name
 //	10.30.0.7           the node with an IP address or a MAC address, also that of its BMC
 //	%GROUP              nodes of a group, sorted by name; %rack[1-4] selects four groups
@@ -54,7 +54,7 @@ func selectNames(object, list string, inv *Inventory, mayBeEmpty bool) ([]string
 	bad := func(format string, args ...any) ([]string, error) {
 		return nil, invalid(object, shorten(list), "bad selection '%s': %s", shorten(list), fmt.Sprintf(format, args...))
 	}
-	terms, err := splitTerms(list, selection.Operators)
+	terms, err := hostlist.Split(list, hostlist.Operators)
 	if err != nil {
 		return bad("%v", err)
 	}
@@ -67,7 +67,7 @@ func selectNames(object, list string, inv *Inventory, mayBeEmpty bool) ([]string
 	for _, t := range terms {
 		names, again := known[t.Text]
 		if !again {
-			names, err = m.termNames(t.Text, MaxHostlist+1-total)
+			names, err = m.termNames(t.Text, hostlist.MaxNames+1-total)
 			known[t.Text] = names
 		}
 		switch {
@@ -79,8 +79,8 @@ func selectNames(object, list string, inv *Inventory, mayBeEmpty bool) ([]string
 		if hint := rangeAmong(inv, names); hint != "" && t.Op != ',' && !mayBeEmpty { // would select too many nodes in silence
 			return bad("%s", hint)
 		}
-		if total += len(names); total > MaxHostlist {
-			return bad("%v", errTooMany)
+		if total += len(names); total > hostlist.MaxNames {
+			return bad("%v", hostlist.ErrTooMany)
 		}
 		applyTerm(selected, t.Op, names, total)
 	}
@@ -90,12 +90,12 @@ func selectNames(object, list string, inv *Inventory, mayBeEmpty bool) ([]string
 	return slices.SortedFunc(maps.Keys(selected), func(a, b string) int { return selected[a] - selected[b] }), nil
 }
 
-// rangeAmong returns the [RangeHint] for a name that no node has, or "".
+// rangeAmong returns the [hostlist.RangeHint] for a name that no node has, or "".
 func rangeAmong(inv *Inventory, names []string) string {
 	if len(names) != 1 || inv != nil && inv.Named(tNode, names[0]) != nil {
 		return ""
 	}
-	return RangeHint(names[0])
+	return hostlist.RangeHint(names[0])
 }
 
 // applyTerm adds the names of a term to the selected names, or removes names. end is higher than the position of
@@ -140,14 +140,14 @@ func (m *matcher) termNames(text string, limit int) ([]string, error) {
 		if at := strings.IndexAny(text, "%@"); at >= 0 {
 			return nil, fmt.Errorf("'%c' stands before the name of a group or a tag, not within '%s'", text[at], text)
 		}
-		parts, err := parseElement(text)
+		names, err := hostlist.ExpandTerm(text, limit)
 		if err != nil {
 			return nil, err
 		}
 		if inv == nil {
-			return combine(parts, limit), nil
+			return names, nil
 		}
-		return m.names(combine(parts, limit))
+		return m.names(names)
 	}
 	if inv == nil {
 		return nil, fmt.Errorf("'%s': groups and tags select nodes, where nodes are named that exist", text)
@@ -155,12 +155,12 @@ func (m *matcher) termNames(text string, limit int) ([]string, error) {
 	if len(text) == 1 || strings.ContainsAny(text[1:], "%@") {
 		return nil, fmt.Errorf("'%s' names no group and no tag", text)
 	}
-	parts, err := parseElement(text[1:])
+	names, err := hostlist.ExpandTerm(text[1:], limit)
 	if err != nil {
 		return nil, err
 	}
 	var nodes []string
-	for _, of := range combine(parts, limit) {
+	for _, of := range names {
 		more, err := inv.groupOrTag(sigil, of)
 		if err != nil {
 			return nil, err

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // maxPatterns limits the patterns of a selection, because each pattern reads all nodes.
@@ -103,7 +105,7 @@ func (m *matcher) behindBMC(address string, owners ...*Node) (names []string, _ 
 		}
 	}
 	if len(names) > 1 {
-		return nil, fmt.Errorf("%s is the BMC of %s: select the nodes by name", address, CompressHostlist(names))
+		return nil, fmt.Errorf("%s is the BMC of %s: select the nodes by name", address, hostlist.Compress(names))
 	}
 	return names, nil
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // testInventory returns an inventory with three groups and some tags.
@@ -90,7 +92,7 @@ func TestSelectNodes(t *testing.T) {
 	if _, err := inv.SelectNodes("@nix"); !errors.Is(err, ErrInvalid) {
 		t.Errorf("a tag of nobody: %v", err)
 	}
-	if names, err := inv.SelectNodes("n[1-99999],b1"); err != nil || len(names) != MaxHostlist {
+	if names, err := inv.SelectNodes("n[1-99999],b1"); err != nil || len(names) != hostlist.MaxNames {
 		t.Errorf("the largest selection: %d names, %v", len(names), err)
 	}
 }
@@ -132,7 +134,7 @@ func TestExpandNames(t *testing.T) {
 }
 
 // FuzzSelectNodes verifies that a result has no duplicates, that removing every name produces an error, and that a
-// plain hostlist selects the same names as ExpandHostlist.
+// plain hostlist selects the same names as hostlist.Expand.
 func FuzzSelectNodes(f *testing.F) {
 	inv := testInventory()
 	for _, seed := range []string{"%rack1,-b2", "@gpu&%rack[1-2]!a1", "b[1-3],!b[2,3],x", "%idle", "a,-", "[", "n[1-99999999]"} {
@@ -140,7 +142,7 @@ func FuzzSelectNodes(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, list string) {
 		names, err := inv.SelectNodes(list)
-		if (err == nil) != (len(names) > 0) || len(names) > MaxHostlist {
+		if (err == nil) != (len(names) > 0) || len(names) > hostlist.MaxNames {
 			t.Fatalf("%q gives %d names and %v", list, len(names), err)
 		}
 		if err != nil {
@@ -155,8 +157,14 @@ func FuzzSelectNodes(f *testing.F) {
 		if none, err := inv.SelectNodes(fmt.Sprintf("%s,-%s", list, strings.Join(names, ",-"))); err == nil && len(names) < 100 {
 			t.Fatalf("%q without all of it leaves %v", list, none)
 		}
-		if hostlist, err := ExpandHostlist(list); err == nil && !strings.ContainsAny(list, "!&%@") && !strings.Contains(","+list, ",-") && !slices.Equal(hostlist, names) {
-			t.Fatalf("%q is the hostlist %v, and selects %v", list, hostlist, names)
+		if expanded, err := hostlist.Expand(list); err == nil && !strings.ContainsAny(list, "!&%@") && !strings.Contains(","+list, ",-") && !slices.Equal(expanded, names) {
+			t.Fatalf("%q is the hostlist %v, and selects %v", list, expanded, names)
 		}
 	})
+}
+
+func TestNameThatIsARangeOfXCAT(t *testing.T) {
+	if err := CheckName("node", "n1:n4"); err == nil || !strings.HasSuffix(err.Error(), "write n[1-4]") {
+		t.Errorf("n1:n4: %v", err)
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
+
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // The capacity of a cluster is the largest export, as JSON without blanks. A request may be larger, so a cluster can
@@ -184,7 +186,7 @@ func (o Objects[T]) combining() (names []string) {
 			names = append(names, name)
 		}
 	}
-	SortNames(names)
+	hostlist.Sort(names)
 	return names
 }
 

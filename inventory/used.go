@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // UsedAddress is an address that a machine has received, and may still have. The objects say what machines should have, and these
@@ -91,7 +93,7 @@ func (inv *Inventory) UserOf(all ...*UsedAddress) string {
 	u, holders := all[0], HoldersOf(all)
 	plural, names, mac := "", "'"+u.Name+"'", " "+string(u.MAC)
 	if len(holders) > 1 {
-		plural, names, mac = "s", CompressHostlist(holders), ""
+		plural, names, mac = "s", hostlist.Compress(holders), ""
 	}
 	if u.Interface == "" {
 		return "the removed head" + plural + " " + names
@@ -113,7 +115,7 @@ func HoldersOf(all []*UsedAddress) (names []string) {
 	for _, u := range all {
 		names = append(names, u.Name)
 	}
-	SortNames(names)
+	hostlist.Sort(names)
 	return slices.Compact(names)
 }
 

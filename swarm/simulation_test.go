@@ -99,14 +99,14 @@ func newSimulation(c scenario, seed uint64) *simulation {
 		byAddress[i] = &nodes[rank]
 		s.all = append(s.all, &nodes[rank])
 	}
-	var known []topology.Node
+	var known []racks.Node
 	for i, n := range byAddress {
 		s.setUp(n, i)
-		known = append(known, topology.Node{Rack: n.location, Addr: n.addr.Addr()})
+		known = append(known, racks.Node{Rack: n.location, Addr: n.addr.Addr()})
 	}
-	places := topology.New(known)
+	places := racks.New(known)
 	for i, n := range byAddress {
-		n.heads = topology.Prefer(places, known[i], heads)
+		n.heads = racks.Prefer(places, known[i], heads)
 	}
 	for rank, i := range faulty {
 		n := byAddress[i]

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 

@@ -1,4 +1,4 @@
-package nodes
+package bootserver
 
 import (
 	"cmp"
@@ -106,7 +106,7 @@ func (r *reports) take(n *inventory.Node, report plan.Report) {
 		return
 	}
 	now := time.Now().UTC()
-	s := nodestate.OfReport(inv, n, report)
+	s := state.OfReport(inv, n, report)
 	s.Time = now
 	s.Head = r.mesh.Name
 	s.Topics = report.Topics
@@ -120,11 +120,11 @@ func (r *reports) take(n *inventory.Node, report plan.Report) {
 		r.hardware.add(n, *report.Hardware)
 	}
 	if known, ok := r.mesh.View().Status(n.ID); ok {
-		if nodestate.IsProgress(known, s) {
+		if state.IsProgress(known, s) {
 			r.setPercent(n.Name, report.Percent, now)
 			return
 		}
-		if nodestate.IsRepetition(known, s, r.mesh.Clocks.Now()) {
+		if state.IsRepetition(known, s, r.mesh.Clocks.Now()) {
 			return
 		}
 	}
@@ -151,8 +151,8 @@ func (r *reports) address(n *inventory.Node, firmware boot.Firmware, awake time.
 	inv := r.mesh.View()
 	machine, isPresent := machineOf(inv, n)
 	known, ok := inv.Status(n.ID)
-	if isPresent && (!ok || nodestate.IsNewRequest(known, firmware == boot.IPXE, awake)) {
-		s := nodestate.Address(r.mesh.Name, time.Now().UTC(), note)
+	if isPresent && (!ok || state.IsNewRequest(known, firmware == boot.IPXE, awake)) {
+		s := state.Address(r.mesh.Name, time.Now().UTC(), note)
 		s.Node = n.ID
 		s.Machine = machine
 		r.stages.Add(n.Name, []inventory.Status{s}, mesh.Urgent)
@@ -161,7 +161,7 @@ func (r *reports) address(n *inventory.Node, firmware boot.Firmware, awake time.
 
 // up records that the operating system of a node answers pings, or no longer.
 func (r *reports) up(node string, up bool) {
-	r.stages.Add(node, []inventory.Status{nodestate.Ping(up, time.Now().UTC())}, stageDelay)
+	r.stages.Add(node, []inventory.Status{state.Ping(up, time.Now().UTC())}, stageDelay)
 }
 
 func (r *reports) setPercent(node string, p float64, at time.Time) {
@@ -171,17 +171,17 @@ func (r *reports) setPercent(node string, p float64, at time.Time) {
 }
 
 // progress returns the running downloads.
-func (r *reports) progress() map[string]nodestate.Progress {
+func (r *reports) progress() map[string]state.Progress {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out := map[string]nodestate.Progress{}
+	out := map[string]state.Progress{}
 	for node, p := range r.percent {
 		age := time.Since(p.at)
 		if age > progressTimeout {
 			delete(r.percent, node)
 			continue
 		}
-		out[node] = nodestate.Progress{Percent: p.value, Age: age.Seconds()}
+		out[node] = state.Progress{Percent: p.value, Age: age.Seconds()}
 	}
 	return out
 }

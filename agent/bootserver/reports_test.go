@@ -1,4 +1,4 @@
-package nodes
+package bootserver
 
 import (
 	"cmp"
@@ -78,7 +78,7 @@ func TestBeginsBoot(t *testing.T) {
 		"the boot menu asks again":            {inventory.Status{Stage: inventory.StageRequest, Failed: true}, boot.IPXE, -time.Minute, false},
 	} {
 		test.known.Time = now
-		if got := nodestate.IsNewRequest(&test.known, test.firmware == boot.IPXE, now.Add(test.awake)); got != test.want {
+		if got := state.IsNewRequest(&test.known, test.firmware == boot.IPXE, now.Add(test.awake)); got != test.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

@@ -1,4 +1,4 @@
-package nodes
+package bootserver
 
 import (
 	"context"
@@ -31,7 +31,7 @@ func mergeSent(older, newer []inventory.SentRecord) []inventory.SentRecord {
 }
 
 func (r sentRecords) add(inv *inventory.Inventory, n *inventory.Node, part string) {
-	record := nodeconfig.Record(inv, n, part, r.mesh.Clocks.Now())
+	record := outdated.Record(inv, n, part, r.mesh.Clocks.Now())
 	r.batch.Add(n.Name, []inventory.SentRecord{record}, mesh.Urgent)
 }
 

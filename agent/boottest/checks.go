@@ -129,7 +129,7 @@ func (r *run) checkShells(f facts) {
 }
 
 func (r *run) checkIdentity(f facts, sh *shell) {
-	want := nodesync.Locate(r.head.view(), r.node)
+	want := filesync.Locate(r.head.view(), r.node)
 	if want.ImageKeys || slices.ContainsFunc(want.HostKeys, func(key string) bool { return strings.HasPrefix(key, sh.hostKey) }) {
 		r.add(ok("login", "root, with SSH"))
 	} else {
@@ -155,7 +155,7 @@ func (r *run) checkMounts(f facts) {
 	}
 	r.add(rootChecks(r.Root, types["/"])...)
 	g, _ := r.head.view().GroupByID(r.node.Group)
-	sets, _ := bootpath.DiskSets(g.GroupSettings)
+	sets, _ := method.DiskSets(g.GroupSettings)
 	for _, set := range sets {
 		for _, v := range set.Volumes {
 			if v.Mount == "/" {
@@ -224,23 +224,23 @@ const probeFile = "/etc/luna-test"
 
 // checkSync syncs the node with one more file. Each other change shows that the start has changed a file of the site.
 func (r *run) checkSync(ctx context.Context, sh *shell) api.TestCheck {
-	setups, err := nodesync.Collect(r.head.view(), []*inventory.Node{r.node})
+	setups, err := filesync.Collect(r.head.view(), []*inventory.Node{r.node})
 	if err != nil {
 		return failed("sync", err.Error())
 	}
 	n := &setups.Nodes[0]
 	n.HostKeys, n.ImageKeys = []string{sh.hostKey}, false
 	n.Files = append(n.Files, len(setups.Files))
-	setups.Files = append(setups.Files, nodesync.SetupFile{Path: probeFile, Content: []byte(r.prefix + "sync\n"), Owner: "root", Mode: 0o644})
+	setups.Files = append(setups.Files, filesync.SetupFile{Path: probeFile, Content: []byte(r.prefix + "sync\n"), Owner: "root", Mode: 0o644})
 	slices.SortFunc(n.Files, func(a, b int) int { return strings.Compare(setups.Files[a].Path, setups.Files[b].Path) })
-	login, err := nodesync.NewLogin(ctx, []string{keyFile}, "")
+	login, err := filesync.NewLogin(ctx, []string{keyFile}, "")
 	if err != nil {
 		return failed("sync", err.Error())
 	}
 	defer login.Close()
-	var result nodesync.SyncResult
-	nodesync.Run(ctx, setups, login, nodesync.SyncRequest{Port: r.Port, Timeout: r.timeout()}, func(s nodesync.SyncResult) { result = s })
-	if result.State != nodesync.Changed {
+	var result filesync.SyncResult
+	filesync.Run(ctx, setups, login, filesync.SyncRequest{Port: r.Port, Timeout: r.timeout()}, func(s filesync.SyncResult) { result = s })
+	if result.State != filesync.Changed {
 		return failed("sync", result.State+": "+result.Error+strings.Join(result.Problems, "; "))
 	}
 	var others []string

@@ -189,7 +189,7 @@ func (c *cluster) copySetup(key string) (problems []string) {
 	root := *cmp.Or(real, &inventory.Account{ID: c.real.NewID(), Name: "root"})
 	root.SSHKeys = new(strings.Join(append(root.Keys(), key), "\n"))
 	c.tx.Put(&root)
-	setup, problems := render.New(&c.real.Inventory).Setup(&c.node)
+	setup, problems := templates.New(&c.real.Inventory).Setup(&c.node)
 	for _, f := range setup.Files {
 		c.tx.Put(&inventory.File{ID: c.real.NewID(), Name: f.Path, FileSettings: settingsOf(f)})
 	}

@@ -93,7 +93,7 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 	facts := diagnosis.Facts{
 		IsTest: true,
 		Now:    time.Now().Add(installTimeout), Inventory: r.head.view(), Selected: []string{r.Node}, // later, because the rules wait for slow nodes
-		States:  []nodestate.NodeState{{Name: r.Node, State: nodestate.Stalled, Stage: s.Stage}},
+		States:  []state.NodeState{{Name: r.Node, State: state.Stalled, Stage: s.Stage}},
 		Console: map[string][]string{r.Node: matching(r.lines, decisive)},
 	}
 	facts.Events, _ = r.head.Events(ctx, api.EventQuery{}) // after an error, fewer rules apply
@@ -101,7 +101,7 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 		c.Output = lastLines(lines)
 	}
 	if s.Failed {
-		facts.States[0].State = nodestate.Failed
+		facts.States[0].State = state.Failed
 		c.Output = lastLines(strings.Split(strings.TrimSpace(s.Message), "\n"))
 	}
 	for _, f := range diagnosis.Explain(facts) {

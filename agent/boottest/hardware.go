@@ -39,8 +39,8 @@ var mentionsUEFI = lazyregexp.New(`(?i)\b(u?efi|esp)\b|efibootmgr`)
 
 func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions) (hardware, error) {
 	h := hardware{Machine: qemu.Machine{Name: ownName, Arch: cmp.Or(v.Arch, runtime.GOARCH), Tap: "test0", Variables: "variables"}}
-	root := bootpath.Root(g.GroupSettings)
-	work := bootpath.Work(&g).Scripts()
+	root := method.Root(g.GroupSettings)
+	work := method.Work(&g).Scripts()
 	scripts := work.Pre + "\n" + work.Part + "\n" + work.Post
 	installsUEFI := root == plan.RootDisk && slices.Contains(v.DiskTools, plan.ToolGRUBUEFI) || root == plan.RootScript && mentionsUEFI.MatchString(scripts)
 	card := cardOf(g)
@@ -55,11 +55,11 @@ func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions)
 	if root == plan.RootScript && h.Disks == nil { // the script may search its disk
 		h.addScriptDisks("/dev/sda")
 	}
-	sets, _ := bootpath.DiskSets(g.GroupSettings)
+	sets, _ := method.DiskSets(g.GroupSettings)
 	h.addDeclaredDisks(sets, tree+v.Root.Size)
 	memory := gib + 4*v.Initrd.Size
 	switch {
-	case bootpath.IsCompressed(&g, &v):
+	case method.IsCompressed(&g, &v):
 		memory += v.CompressedRoot.Size
 	case scriptWritesRoot:
 		h.written = int64(len(h.Disks)) * (tree + v.Root.Size)

@@ -52,11 +52,11 @@ func (t Test) newJob(s subject, v inventory.ImageVersion, h hardware) (*job, err
 	}
 	h.MAC = string(c.node.MAC)
 	j := &job{
-		TestOptions: t.TestOptions, Hardware: h, Node: c.node.Name, Root: bootpath.Root(c.group.GroupSettings), Key: private,
+		TestOptions: t.TestOptions, Hardware: h, Node: c.node.Name, Root: method.Root(c.group.GroupSettings), Key: private,
 		Artifacts: map[string]string{}, Head: t.Config.Name, DataDir: t.Config.DataDir, IPXEDirs: t.Config.IPXEDirs, Installer: t.Config.Installer,
 		unproven: unproven(c, h),
 	}
-	j.Port = cmp.Or(j.Port, nodesync.DefaultPort)
+	j.Port = cmp.Or(j.Port, filesync.DefaultPort)
 	for _, a := range v.Artifacts() {
 		j.Artifacts[a.SHA256] = t.Path(a.SHA256)
 	}
@@ -70,7 +70,7 @@ func (t Test) newJob(s subject, v inventory.ImageVersion, h hardware) (*job, err
 		}
 		j.checks = append(j.checks, check)
 	}
-	if j.Root == plan.RootCompressed && !bootpath.IsCompressed(&c.group, &v) {
+	if j.Root == plan.RootCompressed && !method.IsCompressed(&c.group, &v) {
 		j.Root = plan.RootTmpfs // the check of the installation fails, with the remedy
 	}
 	inv := c.commit()
@@ -110,7 +110,7 @@ func unproven(c *cluster, h hardware) []string {
 	if others != nil {
 		list = append(list, "the interfaces "+strings.Join(others, ", "))
 	}
-	own := render.FilesOf(&c.real.Inventory, &c.node)
+	own := templates.FilesOf(&c.real.Inventory, &c.node)
 	for f := range c.real.Files() {
 		if scope, _ := inventory.SplitFileName(f.Name); scope != "" && scope[0] != '%' && !slices.Contains(own, f) {
 			list = append(list, "the files of other nodes and tags, such as "+f.Name+": use --node")
@@ -120,7 +120,7 @@ func unproven(c *cluster, h hardware) []string {
 	if h.layout != "" {
 		list = append(list, "the disk selection and the sizes in the disk layout")
 	}
-	if bootpath.Root(c.group.GroupSettings) == plan.RootScript {
+	if method.Root(c.group.GroupSettings) == plan.RootScript {
 		list = append(list, "a boot from the disk that the scripts have installed")
 	}
 	switch {

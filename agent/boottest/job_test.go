@@ -94,8 +94,8 @@ func TestTemporaryCluster(t *testing.T) {
 		must(t, err)
 		must(t, fsm.Check(inv))
 		n, _ := inv.Node(j.Node)
-		setup, _ := render.New(inv).Setup(n)
-		if got := fmt.Sprintf("%s %s %s", nodesync.Locate(inv, n).Address, j.Address, setup.Files[0].Content); got != want {
+		setup, _ := templates.New(inv).Setup(n)
+		if got := fmt.Sprintf("%s %s %s", filesync.Locate(inv, n).Address, j.Address, setup.Files[0].Content); got != want {
 			t.Errorf("node, head and file are %q, want %q", got, want)
 		}
 		var all bytes.Buffer

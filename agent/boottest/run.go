@@ -78,7 +78,7 @@ func (r *run) boots(ctx context.Context) {
 	_, _ = sh.run(ctx, "(sleep 1; reboot) >/dev/null 2>&1 &") // the next step notices a missing restart
 	isSent := func() (string, bool) {
 		s := r.status()
-		return "", boothistory.InLocalBoot(r.node, &s)
+		return "", history.InLocalBoot(r.node, &s)
 	}
 	if r.await(ctx, "restart", r.timeout(), isSent) {
 		r.lines = nil

@@ -32,7 +32,7 @@ func (r *run) dial(ctx context.Context) (*shell, error) {
 	if err != nil {
 		return nil, err
 	}
-	to := netip.AddrPortFrom(nodesync.PresentAddress(r.head.view(), r.node), uint16(r.Port)).String()
+	to := netip.AddrPortFrom(filesync.PresentAddress(r.head.view(), r.node), uint16(r.Port)).String()
 	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", to)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return nil, fmt.Errorf("no SSH server answers at %s", to)

@@ -84,5 +84,5 @@ func (s subject) key(inv *inventory.Inventory) string {
 	if n == nil {
 		n = &inventory.Node{Name: ownName, Group: s.group.ID, NodeSettings: inventory.DefaultNodeSettings}
 	}
-	return nodeconfig.Of(inv).Shared(n)
+	return outdated.Of(inv).Shared(n)
 }

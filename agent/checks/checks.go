@@ -1,5 +1,5 @@
 // Package checks examines commands on the receiving head, before Raft gets the commands. The checks need data
-// of the local machine: directories, kernels and users. Package faults has the rules about stored settings.
+// of the local machine: directories, kernels and users. Package settings has the rules about stored settings.
 package checks
 
 import (
@@ -77,7 +77,7 @@ func (k *Checker) Prepare(_ context.Context, c inventory.Command) (inventory.Com
 
 // Review returns an error if a command adds a setting that cannot work, and warnings about its other new faults.
 func (*Checker) Review(c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error) {
-	return faults.Review(c, before, after)
+	return settings.Review(c, before, after)
 }
 
 // osimage checks the tree of an osimage, and completes a new osimage.

@@ -25,7 +25,7 @@ type holder struct {
 // holderOf returns the node or the device with an address.
 func holderOf(inv *inventory.Inventory, o *inventory.Owner) (holder, bool) {
 	var h holder
-	h.object, h.name = faults.MachineAt(inv, o.Addr)
+	h.object, h.name = settings.MachineAt(inv, o.Addr)
 	if n, ok := inv.NodeByID(o.ID); ok && o.Type == inventory.OwnerNode {
 		h.awaited = awaitedAt(inv, n, o.Iface)
 	}
@@ -82,7 +82,7 @@ func holdersOf(inv *inventory.Inventory, network *inventory.Network, names []str
 
 // takenByHead returns a problem for each address of a head that belongs to a node or a device.
 func takenByHead(inv *inventory.Inventory, self *inventory.Head) (list []result) {
-	for _, t := range faults.TakenBy(inv, self) {
+	for _, t := range settings.TakenBy(inv, self) {
 		r := holder{object: t.Object, name: t.Name}.conflict(self.Name, t.Addr)
 		r.Taken = true
 		r.Problem = fmt.Sprintf("the address %s of %s is also an address of this head", r.Addr, r.Holder)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 const noPartner = "the check needs two heads with addresses in the same network"
@@ -36,7 +36,7 @@ var checks = []struct{ test, title, missing string }{
 // explain explains the results of the tests of all heads. ports are the switch ports of the machines.
 func explain(all []result, ports []api.PortMAC) api.Checkup {
 	slices.SortStableFunc(all, func(a, b result) int {
-		return cmp.Or(inventory.Natural(a.Network, b.Network), inventory.Natural(a.To, b.To), inventory.Natural(a.Head, b.Head))
+		return cmp.Or(hostlist.Natural(a.Network, b.Network), hostlist.Natural(a.To, b.To), hostlist.Natural(a.Head, b.Head))
 	})
 	all = slices.Concat(all, differentMTU(all), slowPorts(all, ports))
 	c := api.Checkup{Problems: []api.Finding{}, Unknown: []string{}, Passed: []string{}}

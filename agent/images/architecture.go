@@ -38,7 +38,7 @@ func (p *packer) withoutDracut(ctx context.Context) (warning string, err error) 
 		need = "the osimage has dracutmodules"
 	}
 	for _, g := range p.groups {
-		need = cmp.Or(need, bootpath.ShellReason(g))
+		need = cmp.Or(need, method.ShellReason(g))
 	}
 	if need != "" {
 		return "", fmt.Errorf("%s: %w. The nodes need dracut, because %s", cause, failure, need)

@@ -17,9 +17,9 @@ import (
 func (p *packer) check() error {
 	o := p.osimage
 	image := imagecheck.Image{Name: o.Name, Tree: o.Path, KernelVersion: p.kernel.Version, Kernel: p.kernel.Image, KernelOptions: o.KernOpts, HasKeys: p.hasKeys}
-	image.Resolve = faults.Resolver(p.start)
+	image.Resolve = settings.Resolver(p.start)
 	for _, g := range p.groups {
-		image.Groups = append(image.Groups, faults.GroupForCheck(p.start, g))
+		image.Groups = append(image.Groups, settings.GroupForCheck(p.start, g))
 	}
 	var err error
 	if p.arch, err = imagecheck.Architecture(image); err != nil {

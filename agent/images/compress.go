@@ -43,7 +43,7 @@ func (p *packer) packCompressed(ctx context.Context, v *inventory.ImageVersion) 
 // wantsCompressed reports whether a group of the osimage has root=compressed.
 func wantsCompressed(inv *inventory.Inventory, o *inventory.OSImage) bool {
 	for g := range inv.Groups() {
-		if g.OSImage == o.ID && bootpath.Root(g.GroupSettings) == plan.RootCompressed {
+		if g.OSImage == o.ID && method.Root(g.GroupSettings) == plan.RootCompressed {
 			return true
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/image/pkglist"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/history"
 )
 
@@ -27,14 +28,14 @@ func (i *Images) Packages(ctx context.Context, name, pattern string) (api.ImageP
 		return api.ImagePackages{}, inventory.Errorf(inventory.KindInvalid, "osimage", name, "'%.100s' is not a valid pattern: use *, ? and [...] as in a shell", pattern)
 	}
 	answer := api.ImagePackages{Packages: []api.PackageUse{}, Unknown: []api.UnknownPackages{}}
-	uses := boothistory.Uses(inv, inv.Nodes()) // a node keeps its version after a change of its group
+	uses := history.Uses(inv, inv.Nodes()) // a node keeps its version after a change of its group
 	versionsWith := map[pkglist.Package][]string{}
 	var order []pkglist.Package
 	for _, v := range inv.SortedVersions(o.ID) {
 		list, err := i.packagesOf(ctx, v)
 		if err != nil {
 			nodes := slices.Concat(uses[v.ID].Running, uses[v.ID].Restored)
-			answer.Unknown = append(answer.Unknown, api.UnknownPackages{Version: v.ID, Reason: err.Error(), Nodes: inventory.CompressHostlist(nodes)})
+			answer.Unknown = append(answer.Unknown, api.UnknownPackages{Version: v.ID, Reason: err.Error(), Nodes: hostlist.Compress(nodes)})
 		}
 		for _, p := range list {
 			if matches, _ := path.Match(glob, p.Name); !matches {
@@ -62,13 +63,13 @@ func (i *Images) Packages(ctx context.Context, name, pattern string) (api.ImageP
 	return answer, nil
 }
 
-func useOf(versions []string, uses map[string]boothistory.Use) api.PackageUse {
+func useOf(versions []string, uses map[string]history.Use) api.PackageUse {
 	var running, restored []string
 	for _, id := range versions {
 		running = append(running, uses[id].Running...)
 		restored = append(restored, uses[id].Restored...)
 	}
-	return api.PackageUse{ImageVersions: versions, Nodes: inventory.CompressHostlist(running), Restored: inventory.CompressHostlist(restored)}
+	return api.PackageUse{ImageVersions: versions, Nodes: hostlist.Compress(running), Restored: hostlist.Compress(restored)}
 }
 
 // strayNodes returns the nodes of an osimage that run none of its versions. Their absence would look like the absence of a package.
@@ -81,7 +82,7 @@ func strayNodes(inv *inventory.Inventory, o *inventory.OSImage) (all []api.Unkno
 			withoutVersion[n.Name] = true
 		}
 	}
-	uses := boothistory.Uses(inv, slices.Values(nodes))
+	uses := history.Uses(inv, slices.Values(nodes))
 	for _, id := range slices.Sorted(maps.Keys(uses)) {
 		names := slices.Concat(uses[id].Running, uses[id].Restored)
 		for _, name := range names {
@@ -96,12 +97,12 @@ func strayNodes(inv *inventory.Inventory, o *inventory.OSImage) (all []api.Unkno
 			reason = fmt.Sprintf("version %.8s belongs to another osimage: see `luna osimage packages %s`", id, owner.Name)
 		}
 		if len(names) > 0 {
-			all = append(all, api.UnknownPackages{Version: id, Reason: reason, Nodes: inventory.CompressHostlist(names)})
+			all = append(all, api.UnknownPackages{Version: id, Reason: reason, Nodes: hostlist.Compress(names)})
 		}
 	}
 	if names := slices.Collect(maps.Keys(withoutVersion)); len(names) > 0 {
 		const reason = "the packages of some nodes are unknown: they are off, or have booted no version"
-		all = append(all, api.UnknownPackages{Reason: reason, Nodes: inventory.CompressHostlist(names)})
+		all = append(all, api.UnknownPackages{Reason: reason, Nodes: hostlist.Compress(names)})
 	}
 	return all
 }

@@ -163,7 +163,7 @@ func (i *Images) location(a netip.Addr) (network, place string) {
 	if !ok {
 		return network, ""
 	}
-	return network, topology.Rack(inv, node)
+	return network, racks.Rack(inv, node)
 }
 
 // trackerSettings returns the settings of the tracker. The default interval of Luna 1.2 means the default of

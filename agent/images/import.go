@@ -137,7 +137,7 @@ func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportI
 	}
 	inv := j.mesh.View()
 	warnOfOrigin(inv, o, "The import replaces the changes of that version, too", j.progress)
-	origin := lineage.Imported(inv, o, source.ReadOrigin(j.Tree))
+	origin := origin.Imported(inv, o, source.ReadOrigin(j.Tree))
 	if r.NoPack {
 		last, err = j.commit(ctx, origin, change, nil)
 		last.Message = "the files are in " + j.path + "; nodes get them after luna osimage build " + j.name
@@ -155,7 +155,7 @@ func (j *treeJob) hasKernel() bool {
 }
 
 // packAndCommit packs the draft with the settings of o, and then commits it.
-func (j *treeJob) packAndCommit(ctx context.Context, inv *inventory.Inventory, o inventory.OSImage, origin lineage.Origin, change inventory.Command, test *api.TestOptions) (last api.JobEvent, err error) {
+func (j *treeJob) packAndCommit(ctx context.Context, inv *inventory.Inventory, o inventory.OSImage, from origin.Origin, change inventory.Command, test *api.TestOptions) (last api.JobEvent, err error) {
 	o.Path = j.Draft
 	p, err := newPacker(j.Images, inv, &o, j.progress)
 	if err != nil {
@@ -165,7 +165,7 @@ func (j *treeJob) packAndCommit(ctx context.Context, inv *inventory.Inventory, o
 		return last, context.Cause(ctx)
 	}
 	defer j.unlockPacking()
-	err = p.run(ctx, api.PackRequest{Test: test}, origin, func(d lineage.Decision) error {
+	err = p.run(ctx, api.PackRequest{Test: test}, from, func(d origin.Decision) error {
 		last, err = j.commit(ctx, d.Origin, change, d.Command)
 		p.recordTest(ctx)
 		last.Version = d.Command.Version.ID

@@ -49,7 +49,7 @@ func (p *packer) packInitrds(ctx context.Context, v *inventory.ImageVersion, nam
 		return err
 	}
 	v.NoShell = withoutDracut != ""
-	if v.NoShell && bootpath.WantsFIPS(p.osimage.OSImageSettings) {
+	if v.NoShell && method.WantsFIPS(p.osimage.OSImageSettings) {
 		return inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name, "fips=1 needs dracut with its module fips: install dracut in the image, or remove the kernel option")
 	}
 	b := &initrds{packer: p, shown: time.Now()}
@@ -135,7 +135,7 @@ func (b *initrds) dracutStep(ctx context.Context, file string) step {
 	spec := initrd.InitrdSpec{KernelVersion: b.kernel.Version, CA: b.mesh.Keys.File.Get().CA}
 	spec.AddModules, spec.OmitModules = b.dracutModules()
 	spec.AddDrivers, spec.OmitDrivers = b.drivers()
-	if bootpath.WantsFIPS(b.osimage.OSImageSettings) {
+	if method.WantsFIPS(b.osimage.OSImageSettings) {
 		spec.NeedModules = []string{"fips"}
 	}
 	run := func(recorder *inputs.Recorder) (result stepResult, err error) {

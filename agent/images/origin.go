@@ -16,14 +16,14 @@ import (
 // warnOfOrigin warns if the tree of an osimage does not stem from the newest version.
 func warnOfOrigin(inv *inventory.Inventory, o *inventory.OSImage, effect string, progress func(api.JobEvent)) {
 	newest, _ := inventory.NewestVersion(inv, o)
-	doubt := lineage.Origin(source.ReadOrigin(o.Path)).Doubt(o.Name, newest)
+	doubt := origin.Origin(source.ReadOrigin(o.Path)).Doubt(o.Name, newest)
 	if doubt != "" {
 		progress(api.JobEvent{Phase: "warning", Message: doubt + ". " + effect})
 	}
 }
 
 // extendOrigin records the new marks of a tree. A tree in a read-only directory can be packed, so a failure is only a warning.
-func extendOrigin(file source.OriginFile, before, after lineage.Origin, progress func(api.JobEvent)) {
+func extendOrigin(file source.OriginFile, before, after origin.Origin, progress func(api.JobEvent)) {
 	added := slices.DeleteFunc(slices.Clone(after), func(mark string) bool { return slices.Contains(before, mark) })
 	if err := file.Add(added); err != nil {
 		progress(api.JobEvent{Phase: "warning", Message: fmt.Sprintf("the next build cannot know that the image directory has this version (%v): make the directory writable for the agent", err)})
@@ -40,11 +40,11 @@ func noteGrab(inv *inventory.Inventory, o *inventory.OSImage, host string) error
 	if !ok {
 		return nil
 	}
-	installed, ok := inv.Version(boothistory.Installed(status))
+	installed, ok := inv.Version(history.Installed(status))
 	if !ok || installed.Image != o.ID {
 		return nil
 	}
-	return source.WriteOrigin(o.Path, lineage.Grabbed(inv, installed, source.ReadOrigin(o.Path)))
+	return source.WriteOrigin(o.Path, origin.Grabbed(inv, installed, source.ReadOrigin(o.Path)))
 }
 
 // nodeOfHost returns the node with an address or a host name.

@@ -71,10 +71,10 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 	}
 	file := source.OpenOrigin(o.Path)
 	defer file.Close()
-	origin := source.ReadOrigin(o.Path)
-	return p.run(ctx, r, origin, func(d lineage.Decision) error {
+	from := source.ReadOrigin(o.Path)
+	return p.run(ctx, r, from, func(d origin.Decision) error {
 		p.recordTest(ctx)
-		extendOrigin(file, origin, d.Origin, progress)
+		extendOrigin(file, from, d.Origin, progress)
 		return i.finish(ctx, by, d.Command, progress, api.JobEvent{Version: d.Command.Version.ID})
 	})
 }
@@ -107,20 +107,20 @@ func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progre
 		return nil, inventory.Errorf(inventory.KindRefused, "osimage", o.Name,
 			"osimage '%s' cannot be built during an upgrade: builds wait until all heads run this release, and luna status shows their releases", o.Name)
 	}
-	if err := bootpath.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
+	if err := method.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
 		return nil, err
 	}
 	k, err := checks.Kernel(o.Name, o.Path, o.KernVer)
 	return &packer{
 		Images: i, start: inv, osimage: o, kernel: initrd.Kernel(k), progress: progress,
-		hasKeys: faults.HasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
-		chain:  bootpath.ChainOfImage(inv, o.ID),
+		hasKeys: settings.HasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
+		chain:  method.ChainOfImage(inv, o.ID),
 		groups: slices.DeleteFunc(slices.Collect(inv.Groups()), func(g *inventory.Group) bool { return g.OSImage != o.ID }),
 	}, err
 }
 
 // run packs the tree, and calls publish with the decision about the new version. The caller must hold the lock packing.
-func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Origin, publish func(lineage.Decision) error) error {
+func (p *packer) run(ctx context.Context, r api.PackRequest, from origin.Origin, publish func(origin.Decision) error) error {
 	o, message := p.osimage, p.kernel.Version
 	if newest, err := checks.Kernel(o.Name, o.Path, ""); err == nil && !sameFlavour(newest.Version, p.kernel.Version) {
 		message += fmt.Sprintf(", as set; the image directory also has %[2]s: luna osimage set %[1]s kernver=%[2]s", o.Name, newest.Version)
@@ -149,7 +149,7 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 		v, err = p.pack(ctx)
 	}
 	if err == nil {
-		p.warnings = append(p.warnings, faults.OfVersion(p.mesh.View(), o.ID, v)...)
+		p.warnings = append(p.warnings, settings.OfVersion(p.mesh.View(), o.ID, v)...)
 		p.warnOfFailure(v.ID)
 	}
 	for _, w := range p.warnings { // last, so that people see them
@@ -159,7 +159,7 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 		p.discard(v, before)
 		return fmt.Errorf("build osimage '%s': %w", o.Name, err)
 	}
-	d, err := lineage.Pack{Inventory: p.start, OSImage: o, Head: p.mesh.Name, Origin: origin, BootOnly: r.Boot, Force: r.Force}.Decide(v)
+	d, err := origin.Pack{Inventory: p.start, OSImage: o, Head: p.mesh.Name, Origin: from, BootOnly: r.Boot, Force: r.Force}.Decide(v)
 	if err == nil {
 		err = p.test(ctx, v, r.Test)
 	}

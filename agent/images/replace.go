@@ -186,7 +186,7 @@ func (j *treeJob) kernel(otherwise string) string {
 
 // commit makes the draft the tree, and proposes the commands that are not nil. If one is refused, the old tree and the old
 // settings return. If the outcome is unknown, the new tree stays. commit returns the last event of the job.
-func (j *treeJob) commit(ctx context.Context, origin lineage.Origin, settings, publish inventory.Command) (api.JobEvent, error) {
+func (j *treeJob) commit(ctx context.Context, origin origin.Origin, settings, publish inventory.Command) (api.JobEvent, error) {
 	last := api.JobEvent{Phase: api.JobDone}
 	var unknown error
 	j.Origin = origin

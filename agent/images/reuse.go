@@ -49,7 +49,7 @@ func checkKernel(p *packer, v *inventory.ImageVersion) error {
 	if err := p.kernel.WriteImage(h); err != nil {
 		return fmt.Errorf("read the kernel: %w", err)
 	}
-	k := lineage.Kernel{Version: p.kernel.Version, SHA256: hex.EncodeToString(h.Sum(nil))}
+	k := origin.Kernel{Version: p.kernel.Version, SHA256: hex.EncodeToString(h.Sum(nil))}
 	switch {
 	case p.oldBoot != nil:
 		return k.MayKeepBoot(p.osimage.Name, p.oldBoot)

@@ -42,7 +42,7 @@ func (p *packer) packSigned(ctx context.Context, v *inventory.ImageVersion) (err
 	p.checkShim(s)
 	s.UnsignedModules, err = p.unsignedModules(ctx, v, p.chain != "")
 	// Without a setting, the warnings are those of the chain that needs only the shim.
-	p.warnings = append(p.warnings, bootpath.SecureBootFaults(cmp.Or(p.chain, inventory.ChainIPXE), p.osimage.Name, *s)...)
+	p.warnings = append(p.warnings, method.SecureBootFaults(cmp.Or(p.chain, inventory.ChainIPXE), p.osimage.Name, *s)...)
 	return err
 }
 

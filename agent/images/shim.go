@@ -18,7 +18,7 @@ func (p *packer) checkShim(s *inventory.SignedBoot) {
 	if v, ok := p.start.BootVersion(p.osimage.ID); ok {
 		before, _ = p.shimCAs(v.SecureBoot)
 	}
-	p.warnings = append(p.warnings, bootpath.ShimWarnings(p.start, p.osimage, *s, before)...)
+	p.warnings = append(p.warnings, method.ShimWarnings(p.start, p.osimage, *s, before)...)
 }
 
 // shimCAs returns the recorded CAs of a shim. Without a record, as in a version of an earlier format, it reads the stored file.

@@ -84,7 +84,7 @@ func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, r api.U
 		return last, err
 	}
 	defer file.Close()
-	origin := lineage.Unpacked(j.mesh.View(), v)
+	origin := origin.Unpacked(j.mesh.View(), v)
 	if r.IfChanged && !j.Empty() && j.before != nil && j.before.Path == j.path {
 		same, err := j.hasFilesOf(ctx, v)
 		if err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/backup"
 	"github.com/clustervision/luna/inventory/e94f7f4"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 const (
@@ -146,7 +147,7 @@ func (l *Lifecycle) Restore(ctx context.Context, file []byte) (api.RestoreReply,
 	}
 	by := inventory.Asker{By: l.host.User(ctx), From: l.cfg.Name}
 	reply.Credential, err = (&Authority{mesh: m}).IssueCredential(ctx, by, "admin", api.CredentialRequest{})
-	reply.Warnings = append(reply.Warnings, faults.OldAddresses(m.View())...)
+	reply.Warnings = append(reply.Warnings, settings.OldAddresses(m.View())...)
 	for o := range m.View().OSImages() {
 		if !l.host.HasImage(o) {
 			reply.Missing = append(reply.Missing, o.Name)
@@ -242,7 +243,7 @@ func checkRecover(ctx context.Context, m *mesh.Mesh) error {
 	case disk != nil:
 		return refuse("head '%s' cannot store changes: %v", m.Name, disk)
 	case !v.NoMajority():
-		return refuse("a majority of the voters is alive (%s), and can still elect a leader: repair the network between them, or stop the agents of the heads to remove", inventory.CompressHostlist(v.Fit))
+		return refuse("a majority of the voters is alive (%s), and can still elect a leader: repair the network between them, or stop the agents of the heads to remove", hostlist.Compress(v.Fit))
 	}
 	return nil
 }

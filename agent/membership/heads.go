@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 const (
@@ -164,7 +165,7 @@ func (h *Manager) activities(ctx context.Context, name string) (list []string, e
 		list = append(list, "serves "+plural.Count(s.Transfers, "download", "downloads"))
 	}
 	if len(s.Booting) > 0 {
-		list = append(list, "receives the boot reports of "+inventory.CompressHostlist(s.Booting))
+		list = append(list, "receives the boot reports of "+hostlist.Compress(s.Booting))
 	}
 	return list, nil
 }

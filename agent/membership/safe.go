@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // maxLag is the largest number of missing log entries of an up-to-date head. Heads apply 1,000 entries in a
@@ -35,7 +36,7 @@ func (h *Manager) Safe(ctx context.Context, name string) (api.Safety, error) {
 	case !answered:
 		s.Notes = append(s.Notes, fmt.Sprintf("head '%s' does not answer: nodes may still boot from it", name))
 	case len(status.Booting) > 0:
-		s.Reasons = append(s.Reasons, fmt.Sprintf("%s boots from it now", inventory.CompressHostlist(status.Booting)))
+		s.Reasons = append(s.Reasons, fmt.Sprintf("%s boots from it now", hostlist.Compress(status.Booting)))
 	case status.Transfers > 0:
 		s.Reasons = append(s.Reasons, fmt.Sprintf("it serves %s now", plural.Count(status.Transfers, "download", "downloads")))
 	}
@@ -82,10 +83,10 @@ func votesWithout(v mesh.Votes, name string, removed bool, answers map[string]ap
 	if len(away) == 1 {
 		missing = append(missing, away[0]+" is away")
 	} else if len(away) > 1 {
-		missing = append(missing, inventory.CompressHostlist(away)+" are away")
+		missing = append(missing, hostlist.Compress(away)+" are away")
 	}
 	if len(unfit) > 0 {
-		missing = append(missing, inventory.CompressHostlist(unfit)+" cannot write to disk")
+		missing = append(missing, hostlist.Compress(unfit)+" cannot write to disk")
 	}
 	for _, voter := range unusable {
 		switch s, answered := answers[voter]; {
@@ -168,7 +169,7 @@ func imagesOnlyOn(inv *inventory.Inventory, h *inventory.Head, available func(he
 		case len(others) == 0:
 			list = append(list, fmt.Sprintf("no other head holds version %s of osimage '%s'", v.ID, o.Name))
 		default:
-			list = append(list, fmt.Sprintf("the only other copy of version %s of osimage '%s' is on %s, which is not available", v.ID, o.Name, inventory.CompressHostlist(others)))
+			list = append(list, fmt.Sprintf("the only other copy of version %s of osimage '%s' is on %s, which is not available", v.ID, o.Name, hostlist.Compress(others)))
 		}
 	}
 	return list

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 const (
@@ -111,7 +111,7 @@ func WrongClocks(all map[string]ClockDifference) map[string]string {
 	right, ok := majorityClock(all)
 	if !ok {
 		names := slices.Sorted(maps.Keys(all))
-		return map[string]string{names[0]: fmt.Sprintf("the clocks of %s differ by up to %s: synchronize them (NTP)", inventory.CompressHostlist(names), spread(all))}
+		return map[string]string{names[0]: fmt.Sprintf("the clocks of %s differ by up to %s: synchronize them (NTP)", hostlist.Compress(names), spread(all))}
 	}
 	wrong := map[string]string{}
 	for name, d := range all {

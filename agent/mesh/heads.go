@@ -31,7 +31,7 @@ func (m *Mesh) Status() api.HeadStatus {
 	s := api.HeadStatus{
 		Name: m.Name, Member: true, Time: m.Config.Now().UTC(), Version: m.Config.Version, Format: inventory.FormatVersion,
 		AppliedIndex: m.Peer.AppliedIndex(), CommitIndex: m.Peer.CommitIndex(), SyncedIndex: m.Peer.SyncApplied(),
-		Leader: m.Leader(), Voters: m.Voters(), KeyStep: m.Keys.Trust().Step, Findings: m.Warnings.findings(), Progress: map[string]nodestate.Progress{},
+		Leader: m.Leader(), Voters: m.Voters(), KeyStep: m.Keys.Trust().Step, Findings: m.Warnings.findings(), Progress: map[string]state.Progress{},
 		Disks: disk.Usage(m.Config.DataDir, filepath.Join(m.Config.DataDir, "artifacts")),
 	}
 	s.Checksum, s.Diverged = m.divergence.checksumAt(s.AppliedIndex), m.Diverged() != nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // This release works with heads of the previous release. While the cluster has an even older format, the local head serves no nodes,
@@ -70,10 +71,10 @@ func (m *Members) UnfinishedUpgrade() error {
 	var steps []string
 	older, away := m.notUpgraded()
 	if older != nil {
-		steps = append(steps, fmt.Sprintf("stop the older release on %s, and start luna %s there", inventory.CompressHostlist(older), m.version))
+		steps = append(steps, fmt.Sprintf("stop the older release on %s, and start luna %s there", hostlist.Compress(older), m.version))
 	}
 	if away != nil {
-		steps = append(steps, fmt.Sprintf("start luna %s on %s, or run `luna head remove NAME --force` for a head that is lost for good", m.version, inventory.CompressHostlist(away)))
+		steps = append(steps, fmt.Sprintf("start luna %s on %s, or run `luna head remove NAME --force` for a head that is lost for good", m.version, hostlist.Compress(away)))
 	}
 	return inventory.Errorf(inventory.KindRefused, "cluster", "general", "the upgrade from format %d is not finished, so luna %s boots no nodes and makes no changes: %s",
 		format, m.version, cmp.Or(strings.Join(steps, "; "), "all heads are upgraded, so it ends as soon as they have a leader"))

@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 const (
@@ -184,9 +185,9 @@ func changes(inv *inventory.Inventory, q api.EventQuery, nodes map[inventory.ID]
 		touched := nodes == nil || slices.ContainsFunc(entry.Changes, func(c inventory.Change) bool { return related[object{c.Object, c.Name}] })
 		if entry.Forgotten {
 			for _, line := range entry.Objects {
-				kind, hostlist, _ := strings.Cut(line, "/")
+				kind, list, _ := strings.Cut(line, "/")
 				if !touched {
-					names, _ := inventory.ExpandHostlist(hostlist) // a shortened list has no names
+					names, _ := hostlist.Expand(list) // a shortened list has no names
 					touched = slices.ContainsFunc(names, func(name string) bool { return related[object{kind, name}] })
 				}
 			}

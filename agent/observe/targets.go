@@ -101,7 +101,7 @@ func (p *pinger) refreshNode(id inventory.ID, now time.Time) {
 	var from time.Time
 	n, ok := p.inv.NodeByID(id)
 	if ok {
-		from, ok = boothistory.RunsFrom(n, status)
+		from, ok = history.RunsFrom(n, status)
 	}
 	if ok {
 		address = p.addressOf(n)

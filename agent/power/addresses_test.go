@@ -258,7 +258,7 @@ func (r *room) change(c inventory.Command) {
 		err = r.do(c)
 	}
 	after := r.View()
-	warnings := reserved.Announce(before, after)
+	warnings := addresses.Announce(before, after)
 	if err != nil {
 		return
 	}
@@ -352,7 +352,7 @@ func (r *room) boot(m *machine) {
 		}
 	}
 	r.t.Logf("%s gets the plan of %s: %v, BMC %v", m.name, n.Name, m.installer.addresses, m.installer.bmc)
-	_ = r.do(inventory.RecordStatus{Sent: []inventory.SentRecord{nodeconfig.Record(inv, n, inventory.SentPlan, r.now)}})
+	_ = r.do(inventory.RecordStatus{Sent: []inventory.SentRecord{outdated.Record(inv, n, inventory.SentPlan, r.now)}})
 }
 
 // finish ends an installation. The BMC may refuse its address.
@@ -386,7 +386,7 @@ func (r *room) ping() {
 		a := inv.PresentAddress(n, inventory.BootIF, wanted)
 		isUp := slices.ContainsFunc(r.servers, func(m *machine) bool { return slices.Contains(m.memory, a) })
 		if s := inv.StoredStatus(n.ID); s.MayRun() && s.Up != isUp {
-			r.report(n.ID, nodestate.Ping(isUp, r.now))
+			r.report(n.ID, state.Ping(isUp, r.now))
 		}
 	}
 }
@@ -434,7 +434,7 @@ func (r *room) power(op bmc.Op) {
 	c := inventory.RecordStatus{Sightings: []inventory.Sighting{{Node: n.ID, MAC: n.MAC, Interface: inventory.BMC, Addr: a, At: r.now}}}
 	if op == bmc.Off {
 		own.memory, own.runs, own.installer = nil, false, nil
-		c.Statuses = nodestate.SwitchOff(n, r.now)
+		c.Statuses = state.SwitchOff(n, r.now)
 	}
 	_ = r.do(c)
 }

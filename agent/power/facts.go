@@ -10,7 +10,8 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/inventory/hostlist"
+	"github.com/clustervision/luna/node/state"
 )
 
 // This file keeps the facts of BMCs new enough for luna node show, which must not wait for a slow or silent BMC.
@@ -72,7 +73,7 @@ func (p *Controller) inquire(ctx context.Context, q *inquiry) {
 	}
 	r := api.PowerRequest{Do: string(bmc.Inspect), Parallel: factsParallel, Background: true}
 	// After an error, users see the earlier facts with their time. luna node bmc shows the error.
-	_ = p.Power(ctx, inventory.CompressHostlist(names), r, true, func(e api.JobEvent) {
+	_ = p.Power(ctx, hostlist.Compress(names), r, true, func(e api.JobEvent) {
 		if e.Power != nil && e.Power.BMC != nil {
 			p.inquiries.mu.Lock()
 			defer p.inquiries.mu.Unlock()
@@ -94,9 +95,9 @@ func (p *Controller) BMCFacts(ctx context.Context, nodes []*inventory.Node) map[
 	p.inquiries.start(nodes)
 	all := map[string]inventory.BMCFacts{}
 	for _, n := range nodes {
-		state := p.services.state(n.ID)
-		newest := state.Merge(inventory.RedfishState{Facts: p.inquiries.result(ctx, n, len(nodes) <= fewNodes)}).Facts
-		if f := present.BMCFacts(p.mesh.View(), n, newest); f != nil {
+		nodeState := p.services.state(n.ID)
+		newest := nodeState.Merge(inventory.RedfishState{Facts: p.inquiries.result(ctx, n, len(nodes) <= fewNodes)}).Facts
+		if f := state.BMCFacts(p.mesh.View(), n, newest); f != nil {
 			all[n.Name] = *f
 		}
 	}
@@ -183,7 +184,7 @@ func (p *Controller) remember(g *guard, o bmc.Outcome) *api.BMCReport {
 			report.Ports = append(report.Ports, api.BMCPort{ID: port.ID, MAC: inventory.MAC(port.MAC), Up: port.Up})
 		}
 	}
-	state := p.services.update(g.node.ID, func(s *inventory.RedfishState) {
+	nodeState := p.services.update(g.node.ID, func(s *inventory.RedfishState) {
 		if o.Err == nil || o.Redfish {
 			s.Only = o.Redfish
 		}
@@ -195,7 +196,7 @@ func (p *Controller) remember(g *guard, o bmc.Outcome) *api.BMCReport {
 		}
 	})
 	p.services.update(g.machine.ID, func(s *inventory.RedfishState) {
-		shown := present.BMCFacts(p.mesh.View(), g.machine, s.Facts) // after a new card, the same facts need a new time
+		shown := state.BMCFacts(p.mesh.View(), g.machine, s.Facts) // after a new card, the same facts need a new time
 		if report.Facts != nil && isNews(shown, *report.Facts) {
 			s.Facts = report.Facts
 		}
@@ -206,9 +207,9 @@ func (p *Controller) remember(g *guard, o bmc.Outcome) *api.BMCReport {
 	if o.Err == nil && !g.background {
 		p.inquiries.forget(g.machine.ID)
 	}
-	report.Pinned, report.IPMI = state.Certificate, o.Err == nil && !o.Redfish
-	report.HostKey = cmp.Or(state.SSH.Presented, state.SSH.Pinned)
-	report.PinnedHostKey = state.SSH.Pinned
+	report.Pinned, report.IPMI = nodeState.Certificate, o.Err == nil && !o.Redfish
+	report.HostKey = cmp.Or(nodeState.SSH.Presented, nodeState.SSH.Pinned)
+	report.PinnedHostKey = nodeState.SSH.Pinned
 	return report
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // This file sends a request to a head in the network of the BMCs.
@@ -106,7 +107,7 @@ func (p *Controller) forward(ctx context.Context, inv *inventory.Inventory, netw
 			continue
 		}
 		started, open := false, slices.Clone(names)
-		err := p.mesh.ClientOf(h).PowerThere(ctx, inventory.CompressHostlist(names), r, func(e api.JobEvent) {
+		err := p.mesh.ClientOf(h).PowerThere(ctx, hostlist.Compress(names), r, func(e api.JobEvent) {
 			started = true
 			if e.Power != nil {
 				open = slices.DeleteFunc(open, func(name string) bool { return name == e.Power.Node })

@@ -25,7 +25,7 @@ func TestExchangedMachines(t *testing.T) {
 			n, _ := r.View().Node(name)
 			at := targetOf(r.View(), n, inventory.BMC).Addr.Addr()
 			_ = r.do(inventory.RecordStatus{Sightings: []inventory.Sighting{{Node: n.ID, MAC: n.MAC, Interface: inventory.BMC, Addr: at, At: r.now}}})
-			r.report(n.ID, nodestate.Ping(true, r.now))
+			r.report(n.ID, state.Ping(true, r.now))
 		}
 		off := func(selected ...string) (netip.Addr, error) {
 			n, _ := r.View().Node("n3")
@@ -37,7 +37,7 @@ func TestExchangedMachines(t *testing.T) {
 			if err := r.do(c); err != nil {
 				t.Fatal(err)
 			}
-			return strings.Join(reserved.Announce(before, r.View()), "\n")
+			return strings.Join(addresses.Announce(before, r.View()), "\n")
 		}
 		answer("n3")
 		answer("n4")
@@ -47,7 +47,7 @@ func TestExchangedMachines(t *testing.T) {
 		}
 		for _, name := range []string{"n3", "n4"} {
 			n, _ := r.View().Node(name)
-			r.report(n.ID, nodestate.Ping(false, r.now))
+			r.report(n.ID, state.Ping(false, r.now))
 		}
 		answer("n3") // lpower n3 on
 		if _, err := off("n3"); err == nil {

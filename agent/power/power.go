@@ -248,23 +248,23 @@ func (p *Controller) guardOf(t target, r api.PowerRequest) *guard {
 func (p *Controller) switched(n *inventory.Node, op bmc.Op, o bmc.Outcome, begin time.Time) []inventory.NodeStatus {
 	inv := p.mesh.View()
 	switch {
-	case op == bmc.On && nodestate.StatusOf(inv, n).Off: // also after an error: the state off would hide a node that cannot start
-		return nodestate.Restart{At: begin}.Records(inv, n)
+	case op == bmc.On && state.StatusOf(inv, n).Off: // also after an error: the state off would hide a node that cannot start
+		return state.Restart{At: begin}.Records(inv, n)
 	case o.Err != nil:
 		return nil
 	case op == bmc.Shutdown && !o.Verified:
-		return nodestate.Shutdown(n, begin)
+		return state.Shutdown(n, begin)
 	case op == bmc.Off, op == bmc.Shutdown:
-		return nodestate.SwitchOff(n, p.mesh.Clocks.Now().UTC())
-	case op == bmc.Cycle, op == bmc.Reset, op == bmc.On && !seemsOn(nodestate.StatusOf(inv, n), begin):
-		return nodestate.Restart{At: begin}.Records(inv, n)
+		return state.SwitchOff(n, p.mesh.Clocks.Now().UTC())
+	case op == bmc.Cycle, op == bmc.Reset, op == bmc.On && !seemsOn(state.StatusOf(inv, n), begin):
+		return state.Restart{At: begin}.Records(inv, n)
 	}
 	return nil
 }
 
 // seemsOn reports whether a node answers pings or is in the middle of a boot, so that the operation on begins no further boot.
 func seemsOn(s *inventory.Status, now time.Time) bool {
-	isBooting := s.Stage != "" && s.UpSince.IsZero() && now.Sub(s.Time) < nodestate.StartTime()
+	isBooting := s.Stage != "" && s.UpSince.IsZero() && now.Sub(s.Time) < state.StartTime()
 	return s.Up || isBooting
 }
 

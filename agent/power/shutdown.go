@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 )
 
@@ -59,7 +60,7 @@ func (p *Controller) shutdown(ctx context.Context, nodes string, r api.PowerRequ
 	}
 	if r.ThenOn && s.stopped != nil {
 		on := api.PowerRequest{Do: string(bmc.On), Interface: r.Interface, Parallel: r.Parallel}
-		return p.once(ctx, inventory.CompressHostlist(s.stopped), on, true, progress)
+		return p.once(ctx, hostlist.Compress(s.stopped), on, true, progress)
 	}
 	progress(api.JobEvent{Phase: api.JobDone})
 	return nil
@@ -80,7 +81,7 @@ func (s *stopping) requested(e api.JobEvent) {
 // machine is silent while the power changes.
 func (s *stopping) round(ctx context.Context, query api.PowerRequest) error {
 	var changes inventory.RecordStatus
-	names := inventory.CompressHostlist(slices.Sorted(maps.Keys(s.running)))
+	names := hostlist.Compress(slices.Sorted(maps.Keys(s.running)))
 	err := s.once(ctx, names, query, true, func(e api.JobEvent) {
 		if e.Power == nil {
 			return
@@ -93,7 +94,7 @@ func (s *stopping) round(ctx context.Context, query api.PowerRequest) error {
 		s.stopped = append(s.stopped, e.Power.Node)
 		s.progress(e)
 		if n, ok := s.mesh.View().Node(e.Power.Node); ok {
-			changes.Statuses = append(changes.Statuses, nodestate.SwitchOff(n, s.mesh.Clocks.Now().UTC())...)
+			changes.Statuses = append(changes.Statuses, state.SwitchOff(n, s.mesh.Clocks.Now().UTC())...)
 		}
 	})
 	s.store(ctx, changes)

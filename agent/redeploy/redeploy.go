@@ -40,19 +40,19 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 	restarts := erasure.RestartsIn(inv)
 	all := make([]api.Deployment, len(nodes))
 	for i, n := range nodes {
-		ssh := nodesync.Locate(inv, n)
+		ssh := filesync.Locate(inv, n)
 		_, noBMC := power.BMC(inv, n)
 		d := api.Deployment{
-			State: nodestate.NodeState{Name: n.Name}, LocalBoot: inv.BootsLocally(n), Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
+			State: state.NodeState{Name: n.Name}, LocalBoot: inv.BootsLocally(n), Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
 			MACs: ssh.MACs, Hostname: ssh.Hostname, Address: ssh.Address, HostKeys: ssh.HostKeys, ImageKeys: ssh.ImageKeys, Interfaces: ssh.Interfaces,
 		}
-		if _, wanted := nodesync.WantedAddress(inv, n); wanted != ssh.Address && !d.LocalBoot {
+		if _, wanted := filesync.WantedAddress(inv, n); wanted != ssh.Address && !d.LocalBoot {
 			d.Address, d.OldAddress = wanted, ssh.Address
 		}
 		d.Reinstall = inv.PendingReinstallation(n).Replaces()
 		d.Erases = restarts.Known(n)
-		d.Installed = bootpath.KeepsSystem(inv, n)
-		d.KeepsData = bootpath.KeepsData(inv, n)
+		d.Installed = method.KeepsSystem(inv, n)
+		d.KeepsData = method.KeepsData(inv, n)
 		if err := boot.Refusal(site, n); err != nil {
 			d.Refusal = err.Error()
 		}
@@ -75,8 +75,8 @@ func netbootOf(inv *inventory.Inventory, n *inventory.Node) string {
 	if entry, ok := inv.NextNetboot(n); ok {
 		return entry.Name
 	}
-	if s := nodestate.StatusOf(inv, n); !s.Off && s.SwitchedOn.IsZero() {
-		return boothistory.Netboot(s)
+	if s := state.StatusOf(inv, n); !s.Off && s.SwitchedOn.IsZero() {
+		return history.Netboot(s)
 	}
 	return ""
 }
@@ -119,7 +119,7 @@ func (s *Steps) RecordRestart(ctx context.Context, n *inventory.Node, r api.Rest
 	if _, ok := inv.Version(r.Kexec); !ok && r.Kexec != "" {
 		return inventory.NotFound("version", r.Kexec)
 	}
-	restart := nodestate.Restart{At: s.mesh.Clocks.Now().UTC(), Reported: &r.Reported, Kexec: r.Kexec, Head: s.mesh.Name}
+	restart := state.Restart{At: s.mesh.Clocks.Now().UTC(), Reported: &r.Reported, Kexec: r.Kexec, Head: s.mesh.Name}
 	records := restart.Records(inv, n)
 	if records == nil {
 		return nil
@@ -127,8 +127,8 @@ func (s *Steps) RecordRestart(ctx context.Context, n *inventory.Node, r api.Rest
 	return s.mesh.Do(ctx, s.mesh.Self(), inventory.RecordStatus{Statuses: records})
 }
 
-// RecordSyncs implements [nodesync.Recorder].
-func (s *Steps) RecordSyncs(ctx context.Context, receipts []nodesync.Receipt) error {
+// RecordSyncs implements [filesync.Recorder].
+func (s *Steps) RecordSyncs(ctx context.Context, receipts []filesync.Receipt) error {
 	inv := s.mesh.View()
 	var c inventory.RecordStatus
 	for _, r := range receipts {
@@ -140,11 +140,11 @@ func (s *Steps) RecordSyncs(ctx context.Context, receipts []nodesync.Receipt) er
 }
 
 // RecordSurveys stores the missing cards as problems of the present boots, if they have changed.
-func (s *Steps) RecordSurveys(ctx context.Context, surveys []nodesync.Survey) error {
+func (s *Steps) RecordSurveys(ctx context.Context, surveys []filesync.Survey) error {
 	inv := s.mesh.View()
 	var c inventory.RecordStatus
 	for _, survey := range surveys {
-		if r, isNews := nodesync.RecordOf(inv, survey); isNews {
+		if r, isNews := filesync.RecordOf(inv, survey); isNews {
 			c.Cards = append(c.Cards, r)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // waitingNetboots describes the selections for one boot that no boot has used yet.
@@ -17,7 +18,7 @@ func waitingNetboots(inv *inventory.Inventory) (lines []string) {
 	for entry := range inv.Netboots() {
 		if nodes := waiting[entry.ID]; nodes != nil {
 			const text = "netboot entry '%s' waits for the next boot of %s. Redeployments and Slurm do not start it: use luna node netboot with --restart or --cancel"
-			lines = append(lines, fmt.Sprintf(text, entry.Name, inventory.CompressHostlist(nodes)))
+			lines = append(lines, fmt.Sprintf(text, entry.Name, hostlist.Compress(nodes)))
 		}
 	}
 	return lines

@@ -18,7 +18,7 @@ import (
 const speedSample = 1000
 
 // States returns the present states of the nodes. Without names, States returns the states of all nodes.
-func (r *Reporter) States(ctx context.Context, names []string) []nodestate.NodeState {
+func (r *Reporter) States(ctx context.Context, names []string) []state.NodeState {
 	inv := r.mesh.View()
 	now := r.mesh.Clocks.Now()
 	progress := r.Progress(ctx, nil)
@@ -26,22 +26,22 @@ func (r *Reporter) States(ctx context.Context, names []string) []nodestate.NodeS
 }
 
 // BriefStates implements [api.BriefStatesBackend].
-func (r *Reporter) BriefStates(ctx context.Context, names []string) []nodestate.NodeState {
-	askHeads := func() map[string]nodestate.Progress { return r.Progress(ctx, nil) }
+func (r *Reporter) BriefStates(ctx context.Context, names []string) []state.NodeState {
+	askHeads := func() map[string]state.Progress { return r.Progress(ctx, nil) }
 	return briefStates(r.mesh.View(), r.mesh.Clocks.Now(), names, askHeads)
 }
 
 // briefStates asks the heads only if a state depends on the progress of a download, because a silent head delays the answer.
-func briefStates(inv *inventory.Inventory, now time.Time, names []string, askHeads func() map[string]nodestate.Progress) []nodestate.NodeState {
+func briefStates(inv *inventory.Inventory, now time.Time, names []string, askHeads func() map[string]state.Progress) []state.NodeState {
 	states := statesOf(inv, now, names, nil)
-	mayDownload := func(s nodestate.NodeState) bool { return s.State == nodestate.Booting || s.State == nodestate.Stalled }
+	mayDownload := func(s state.NodeState) bool { return s.State == state.Booting || s.State == state.Stalled }
 	if !slices.ContainsFunc(states, mayDownload) {
 		return states
 	}
 	return statesOf(inv, now, names, askHeads())
 }
 
-func statesOf(inv *inventory.Inventory, now time.Time, names []string, progress map[string]nodestate.Progress) []nodestate.NodeState {
+func statesOf(inv *inventory.Inventory, now time.Time, names []string, progress map[string]state.Progress) []state.NodeState {
 	if names == nil {
 		return reviewNodes(inv, now, progress).states
 	}
@@ -62,7 +62,7 @@ func statesOf(inv *inventory.Inventory, now time.Time, names []string, progress 
 func (r *Reporter) Booting(ctx context.Context) []string {
 	names := []string{}
 	for _, s := range reviewNodes(r.mesh.View(), r.mesh.Clocks.Now(), r.Progress(ctx, nil)).states {
-		if nodestate.NeedsHead(s) {
+		if state.NeedsHead(s) {
 			names = append(names, s.Name)
 		}
 	}
@@ -78,7 +78,7 @@ func (r *Reporter) LastNodes() (api.NodeCounts, []api.NodeProblem) {
 
 // nodeReview has the states and the problems of all nodes.
 type nodeReview struct {
-	states   []nodestate.NodeState
+	states   []state.NodeState
 	counts   api.NodeCounts
 	service  []string
 	problems map[problemKey]*api.NodeProblem
@@ -89,54 +89,54 @@ type nodeReview struct {
 // problemKey is the same for nodes with the same problem.
 type problemKey struct{ kind, code, stage, pattern string }
 
-func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]nodestate.Progress) *nodeReview {
+func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]state.Progress) *nodeReview {
 	return reviewSome(inv, now, progress, inv.Nodes(), inv.Nodes())
 }
 
 // reviewSome reviews the nodes. The median speed of downloads comes from the compared nodes.
-func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]nodestate.Progress, nodes, compared iter.Seq[*inventory.Node]) *nodeReview {
-	r := &nodeReview{states: []nodestate.NodeState{}, service: []string{}, problems: map[problemKey]*api.NodeProblem{}, maintenance: maintenance.Reasons{}}
-	downloads := make(map[string]nodestate.Progress, len(progress))
+func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]state.Progress, nodes, compared iter.Seq[*inventory.Node]) *nodeReview {
+	r := &nodeReview{states: []state.NodeState{}, service: []string{}, problems: map[problemKey]*api.NodeProblem{}, maintenance: maintenance.Reasons{}}
+	downloads := make(map[string]state.Progress, len(progress))
 	for node, p := range progress {
-		downloads[node] = nodestate.Progress(p)
+		downloads[node] = state.Progress(p)
 	}
-	review := nodestate.NewReview(inv, now, downloads)
+	review := state.NewReview(inv, now, downloads)
 	review.CompareSpeeds(compared)
 	for n := range nodes {
-		r.review(n, nodestate.StatusOf(inv, n), review.State(n))
+		r.review(n, state.StatusOf(inv, n), review.State(n))
 	}
 	return r
 }
 
 // review adds a node to the states, the counters and the problems.
-func (r *nodeReview) review(n *inventory.Node, s *inventory.Status, state nodestate.NodeState) {
-	r.states = append(r.states, state)
+func (r *nodeReview) review(n *inventory.Node, s *inventory.Status, nodeState state.NodeState) {
+	r.states = append(r.states, nodeState)
 	r.counts.Total++
-	*r.counts.Counter(api.CountsAs(state))++
+	*r.counts.Counter(api.CountsAs(nodeState))++
 	if r.maintenance.Add(n.Name, n.Maintenance) {
 		return
 	}
 	if n.Service {
 		r.service = append(r.service, n.Name)
 	}
-	switch state.State {
-	case nodestate.Failed: // the problems of this boot are part of the failure
-		r.add(n, state.State, "", state.Stage, state.Reason)
+	switch nodeState.State {
+	case state.Failed: // the problems of this boot are part of the failure
+		r.add(n, nodeState.State, "", nodeState.Stage, nodeState.Reason)
 		return
-	case nodestate.Off:
+	case state.Off:
 		return
-	case nodestate.Stalled:
-		r.add(n, state.State, "", state.Stage, state.Reason)
-	case nodestate.Looping, nodestate.Down:
+	case state.Stalled:
+		r.add(n, nodeState.State, "", nodeState.Stage, nodeState.Reason)
+	case state.Looping, state.Down:
 		stage := ""
-		if state.Stage == nodestate.StagePowerOn {
-			stage = state.Stage
+		if nodeState.Stage == state.StagePowerOn {
+			stage = nodeState.Stage
 		}
-		r.add(n, state.State, "", stage, state.Reason)
-	case nodestate.Booting:
-		if state.Queued > 0 {
+		r.add(n, nodeState.State, "", stage, nodeState.Reason)
+	case state.Booting:
+		if nodeState.Queued > 0 {
 			r.counts.Queued++
-			r.counts.Wait = max(r.counts.Wait, int(state.Queued))
+			r.counts.Wait = max(r.counts.Wait, int(nodeState.Queued))
 		}
 	}
 	for _, p := range problem.Join(s.Problems, s.Topics) {
@@ -145,7 +145,7 @@ func (r *nodeReview) review(n *inventory.Node, s *inventory.Status, state nodest
 }
 
 func (r *nodeReview) add(n *inventory.Node, kind, code, stage, reason string) {
-	reason = nodestate.OneLine(reason)
+	reason = state.OneLine(reason)
 	key := problemKey{kind, code, stage, api.Pattern(reason)}
 	p, ok := r.problems[key]
 	if !ok {
@@ -159,7 +159,7 @@ func (r *nodeReview) add(n *inventory.Node, kind, code, stage, reason string) {
 
 // list returns the problems in the order of their kinds, and the problems of most nodes first.
 func (r *nodeReview) list() []api.NodeProblem {
-	kinds := append(slices.Clone(nodestate.All), api.ProblemIncomplete)
+	kinds := append(slices.Clone(state.All), api.ProblemIncomplete)
 	list := []api.NodeProblem{}
 	for _, p := range r.problems {
 		list = append(list, *p)

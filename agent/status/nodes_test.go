@@ -17,11 +17,11 @@ import (
 var reviewed = time.Date(2026, 9, 1, 12, 0, 0, 0, time.UTC)
 
 // checkBriefStates demands the same states as in a complete review, and no request to other heads outside of a boot.
-func checkBriefStates(t *testing.T, inv *inventory.Inventory, progress map[string]nodestate.Progress, want []nodestate.NodeState) {
+func checkBriefStates(t *testing.T, inv *inventory.Inventory, progress map[string]state.Progress, want []state.NodeState) {
 	t.Helper()
-	got := briefStates(inv, reviewed, nil, func() map[string]nodestate.Progress {
-		if state := want[0].State; state != nodestate.Booting && state != nodestate.Stalled {
-			t.Errorf("the heads were asked about a node that is %s", state)
+	got := briefStates(inv, reviewed, nil, func() map[string]state.Progress {
+		if nodeState := want[0].State; nodeState != state.Booting && nodeState != state.Stalled {
+			t.Errorf("the heads were asked about a node that is %s", nodeState)
 		}
 		return progress
 	})
@@ -36,73 +36,73 @@ func TestReviewNodes(t *testing.T) {
 	for name, tt := range map[string]struct {
 		node     inventory.Node
 		status   *status
-		progress map[string]nodestate.Progress
+		progress map[string]state.Progress
 		state    string
 		want     string // "": no problem
 	}{
-		"never reported": {state: nodestate.New},
+		"never reported": {state: state.New},
 		"installed long ago": {
 			status: &status{Stage: plan.StageSuccess, Time: reviewed.Add(-1e6 * time.Second)},
-			state:  nodestate.Booted,
+			state:  state.Booted,
 		},
 		"installed with faults": {
 			status: &status{Stage: plan.StageSuccess, Problems: []string{"BMC: no answer"}},
-			state:  nodestate.Booted,
+			state:  state.Booted,
 			want:   "incomplete install.success: BMC: no answer",
 		},
 		"a script failed": {
 			status: &status{Stage: plan.StagePartScript, Failed: true, Message: "+ wipefs -a /dev/nvme0n1\nwipefs: no such file\n\nexit status 1\n", Time: reviewed.Add(200 * time.Hour)},
-			state:  nodestate.Failed,
+			state:  state.Failed,
 			want:   "failed install.partscript: exit status 1",
 		},
 		"no image": {
 			status: &status{Stage: inventory.StageRequest, Failed: true, Message: "osimage 'compute' is not built"},
-			state:  nodestate.Failed,
+			state:  state.Failed,
 			want:   "failed boot.request: osimage 'compute' is not built",
 		},
 		"a stage that has just begun": {
 			status: &status{Stage: inventory.StageRequest, Time: reviewed.Add(4 * ago)},
-			state:  nodestate.Booting,
+			state:  state.Booting,
 		},
 		"no report after the kernel": {
 			status: &status{Stage: inventory.StageRequest, Time: reviewed.Add(7 * ago)},
-			state:  nodestate.Stalled,
+			state:  state.Stalled,
 			want:   "stalled boot.request: no report for 7 min",
 		},
 		"a long time in the queue for the kernel": {
-			status: &status{Stage: inventory.StageRequest, Time: reviewed.Add(7 * ago)}, progress: map[string]nodestate.Progress{"node001": {Queued: 419}},
-			state: nodestate.Booting,
+			status: &status{Stage: inventory.StageRequest, Time: reviewed.Add(7 * ago)}, progress: map[string]state.Progress{"node001": {Queued: 419}},
+			state: state.Booting,
 		},
 		"a long script": {
 			status: &status{Stage: plan.StagePostScript, Time: reviewed.Add(14 * ago)},
-			state:  nodestate.Booting,
+			state:  state.Booting,
 		},
 		"a hanging script": {
 			status: &status{Stage: plan.StagePostScript, Time: reviewed.Add(16 * ago)},
-			state:  nodestate.Stalled,
+			state:  state.Stalled,
 			want:   "stalled install.postscript: no report for 16 min",
 		},
 		"a long download": {
-			status: &status{Stage: plan.StageDownload, Time: reviewed.Add(60 * ago)}, progress: map[string]nodestate.Progress{"node001": {Age: 3}},
-			state: nodestate.Booting,
+			status: &status{Stage: plan.StageDownload, Time: reviewed.Add(60 * ago)}, progress: map[string]state.Progress{"node001": {Age: 3}},
+			state: state.Booting,
 		},
 		"switched off while it downloads": {
 			status: &status{Stage: plan.StageDownload, Time: reviewed.Add(3 * ago)},
-			state:  nodestate.Stalled,
+			state:  state.Stalled,
 			want:   "stalled install.download: no report for 3 min",
 		},
 		"a time in the future": {
 			status: &status{Stage: plan.StageDownload, Time: reviewed.Add(84 * time.Hour), Head: "h3"},
-			state:  nodestate.Stalled,
+			state:  state.Stalled,
 			want:   "stalled install.download: the time of the last report is unknown: the clocks of the heads differed (head 'h3' took the report)",
 		},
 		"local boot": {
 			node: inventory.Node{NodeSettings: inventory.NodeSettings{LocalBoot: true}}, status: &status{Stage: inventory.StageRequest, Message: inventory.MessageLocalBoot, Time: reviewed.Add(99 * ago)},
-			state: nodestate.Booted,
+			state: state.Booted,
 		},
 		"service mode": {
-			node: inventory.Node{NodeSettings: inventory.NodeSettings{Service: true}}, status: &status{Stage: inventory.StageRequest, Message: nodestate.MessageService, Time: reviewed.Add(99 * ago)},
-			state: nodestate.Service,
+			node: inventory.Node{NodeSettings: inventory.NodeSettings{Service: true}}, status: &status{Stage: inventory.StageRequest, Message: state.MessageService, Time: reviewed.Add(99 * ago)},
+			state: state.Service,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -166,22 +166,22 @@ func TestStatesByHistory(t *testing.T) {
 		since          int // minutes
 		reason         string
 	}{
-		"up":                           {"50:boot.address 49:boot.request 48:install.success 47:up", nodestate.Up, 47, ""},
-		"up before the first report":   {"5:up", nodestate.Up, 5, ""},
-		"down":                         {"50:boot.address 48:install.success 47:up 9:down", nodestate.Down, 9, "no answer to pings"},
-		"switched off":                 {"50:boot.address 48:install.success 47:up 9:off", nodestate.Off, 9, ""},
-		"switched off during the boot": {"50:boot.address 48:install.download 9:off", nodestate.Off, 9, ""},
-		"switched on":                  {"50:boot.address 48:install.success 47:up 9:off 0.5:boot.address", nodestate.Booting, 0, ""},
-		"boots again":                  {"500:boot.address 480:install.success 470:up 9:down 0.5:boot.address", nodestate.Booting, 0, ""},
-		"no boot script":               {"4:boot.address 2:boot.address", nodestate.Stalled, 4, "the machine has an address, but no boot script for 4 min"},
-		"the operating system starts":  {"6:boot.address 4:install.success", nodestate.Booted, 4, "installed, no answer to pings yet"},
-		"the operating system fails":   {"9:boot.address 7:install.success", nodestate.Stalled, 7, "installed, but no answer to pings for 7 min"},
-		"crashes after each boot":      {"45:boot.address 43:install.success 42:up 40:boot.address 38:install.success 37:up 35:boot.address 33:install.success 32:up 30:boot.address 28:install.success 27:up 26:down", nodestate.Looping, 45, "4 boots, the previous boot ended at install.success"},
-		"crashes during the boot":      {"30:boot.address 29:boot.request 20:boot.address 19:boot.request 10:boot.address 9:boot.request 1:boot.address", nodestate.Looping, 30, "4 boots, the previous boot ended at boot.request"},
-		"up in the meantime":           {"50:boot.address 49:install.success 48:up 35:boot.address 30:install.success 3:boot.address 1:boot.request", nodestate.Booting, 3, ""},
-		"stable after three boots":     {"50:boot.address 48:install.success 40:boot.address 38:install.success 30:boot.address 28:install.success 27:up", nodestate.Up, 27, ""},
-		"off after three boots":        {"150:boot.address 148:install.success 140:boot.address 138:install.success 130:boot.address 128:install.success 127:up 126:down", nodestate.Down, 126, "no answer to pings"},
-		"three boots in more than 1 h": {"90:boot.address 88:boot.request 50:boot.address 48:boot.request 4:boot.address 3:boot.request", nodestate.Booting, 4, ""},
+		"up":                           {"50:boot.address 49:boot.request 48:install.success 47:up", state.Up, 47, ""},
+		"up before the first report":   {"5:up", state.Up, 5, ""},
+		"down":                         {"50:boot.address 48:install.success 47:up 9:down", state.Down, 9, "no answer to pings"},
+		"switched off":                 {"50:boot.address 48:install.success 47:up 9:off", state.Off, 9, ""},
+		"switched off during the boot": {"50:boot.address 48:install.download 9:off", state.Off, 9, ""},
+		"switched on":                  {"50:boot.address 48:install.success 47:up 9:off 0.5:boot.address", state.Booting, 0, ""},
+		"boots again":                  {"500:boot.address 480:install.success 470:up 9:down 0.5:boot.address", state.Booting, 0, ""},
+		"no boot script":               {"4:boot.address 2:boot.address", state.Stalled, 4, "the machine has an address, but no boot script for 4 min"},
+		"the operating system starts":  {"6:boot.address 4:install.success", state.Booted, 4, "installed, no answer to pings yet"},
+		"the operating system fails":   {"9:boot.address 7:install.success", state.Stalled, 7, "installed, but no answer to pings for 7 min"},
+		"crashes after each boot":      {"45:boot.address 43:install.success 42:up 40:boot.address 38:install.success 37:up 35:boot.address 33:install.success 32:up 30:boot.address 28:install.success 27:up 26:down", state.Looping, 45, "4 boots, the previous boot ended at install.success"},
+		"crashes during the boot":      {"30:boot.address 29:boot.request 20:boot.address 19:boot.request 10:boot.address 9:boot.request 1:boot.address", state.Looping, 30, "4 boots, the previous boot ended at boot.request"},
+		"up in the meantime":           {"50:boot.address 49:install.success 48:up 35:boot.address 30:install.success 3:boot.address 1:boot.request", state.Booting, 3, ""},
+		"stable after three boots":     {"50:boot.address 48:install.success 40:boot.address 38:install.success 30:boot.address 28:install.success 27:up", state.Up, 27, ""},
+		"off after three boots":        {"150:boot.address 148:install.success 140:boot.address 138:install.success 130:boot.address 128:install.success 127:up 126:down", state.Down, 126, "no answer to pings"},
+		"three boots in more than 1 h": {"90:boot.address 88:boot.request 50:boot.address 48:boot.request 4:boot.address 3:boot.request", state.Booting, 4, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tx := inventory.Empty().Begin()
@@ -193,7 +193,7 @@ func TestStatesByHistory(t *testing.T) {
 			review := reviewNodes(tx.Commit(1), reviewed, nil)
 			got := review.states[0]
 			for _, p := range review.list() {
-				if got.State == nodestate.Off && slices.Contains(p.Nodes, got.Name) {
+				if got.State == state.Off && slices.Contains(p.Nodes, got.Name) {
 					t.Errorf("problem %+v", p)
 				}
 			}
@@ -208,7 +208,7 @@ func TestStatesByHistory(t *testing.T) {
 // TestSlowDownloads verifies that the speed of a node is compared with the speed of the nodes of the last hour.
 func TestSlowDownloads(t *testing.T) {
 	tx := inventory.Empty().Begin()
-	progress := map[string]nodestate.Progress{"node000": {Percent: 10}, "node001": {Percent: 60}}
+	progress := map[string]state.Progress{"node000": {Percent: 10}, "node001": {Percent: 60}}
 	for i := range 10 {
 		s := historyOf(t, "2:boot.request 1:install.download")
 		if i > 1 { // 100 % in 2 minutes
@@ -220,7 +220,7 @@ func TestSlowDownloads(t *testing.T) {
 	}
 	var got []string
 	for _, s := range reviewNodes(tx.Commit(1), reviewed, progress).states {
-		if s.State == nodestate.Booting && s.Reason != "" {
+		if s.State == state.Booting && s.Reason != "" {
 			got = append(got, s.Name+": "+s.Reason)
 		}
 	}
@@ -250,7 +250,7 @@ func TestProblemsAreGrouped(t *testing.T) {
 	if got := list[0].Reason; got != "[2Jneeds 271 MiB, has 0 free" {
 		t.Errorf("reason: %q", got)
 	}
-	if got := nodestate.OneLine(strings.Repeat("ä", 1000)); len([]rune(got)) != 200 {
+	if got := state.OneLine(strings.Repeat("ä", 1000)); len([]rune(got)) != 200 {
 		t.Errorf("a long reason has %d characters", len([]rune(got)))
 	}
 }

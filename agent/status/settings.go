@@ -6,14 +6,15 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
 	"github.com/clustervision/luna/rollout/outdated"
 )
 
 // withSettings completes the field Settings of states.
-func withSettings(inv *inventory.Inventory, states []nodestate.NodeState) []nodestate.NodeState {
-	settings := nodeconfig.Compare(inv)
+func withSettings(inv *inventory.Inventory, states []state.NodeState) []state.NodeState {
+	settings := outdated.Compare(inv)
 	for i, s := range states {
 		if n, ok := inv.Node(s.Name); ok {
 			states[i].Settings = string(settings.Need(n))
@@ -24,7 +25,7 @@ func withSettings(inv *inventory.Inventory, states []nodestate.NodeState) []node
 
 // settingsOf lists the nodes that are not known to have their present settings. It leaves out unknown systems on disks, which would stay
 // in the list until somebody erases them.
-func settingsOf(inv *inventory.Inventory, states []nodestate.NodeState) (all []api.SettingsStatus) {
+func settingsOf(inv *inventory.Inventory, states []state.NodeState) (all []api.SettingsStatus) {
 	nodes := map[string][]string{}
 	for _, s := range withSettings(inv, states) {
 		n, exists := inv.Node(s.Name)
@@ -35,7 +36,7 @@ func settingsOf(inv *inventory.Inventory, states []nodestate.NodeState) (all []a
 	}
 	for _, need := range []string{api.SettingsRestart, api.SettingsReinstall, api.SettingsSync, api.SettingsUnknown, api.SettingsUnchecked} {
 		if nodes[need] != nil {
-			inventory.SortNames(nodes[need])
+			hostlist.Sort(nodes[need])
 			all = append(all, api.SettingsStatus{Settings: need, Nodes: nodes[need]})
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/outdated"
@@ -24,18 +25,18 @@ import (
 // Reporter answers the requests for the status.
 type Reporter struct {
 	mesh   *mesh.Mesh
-	faults *faults.Cache
+	faults *settings.Cache
 }
 
 // New returns a Reporter.
-func New(m *mesh.Mesh) *Reporter { return &Reporter{m, new(faults.Cache)} }
+func New(m *mesh.Mesh) *Reporter { return &Reporter{m, new(settings.Cache)} }
 
 // FreeCaches frees the results for earlier inventories as soon as they are of no use, until ctx ends.
 func FreeCaches(ctx context.Context, r *Reporter) error {
 	for {
 		changed := r.mesh.Changed()
 		r.faults.Release(r.mesh.Present())
-		nodeconfig.Release(r.mesh.Present())
+		outdated.Release(r.mesh.Present())
 		select {
 		case <-ctx.Done():
 			return nil
@@ -48,13 +49,13 @@ func FreeCaches(ctx context.Context, r *Reporter) error {
 func (r *Reporter) Self(context.Context) (api.HeadStatus, error) { return r.mesh.Status(), nil }
 
 // Progress returns the running downloads of the nodes, from every head.
-func (r *Reporter) Progress(ctx context.Context, _ []string) map[string]nodestate.Progress {
+func (r *Reporter) Progress(ctx context.Context, _ []string) map[string]state.Progress {
 	return progressIn(r.mesh.AskAll(ctx))
 }
 
 // progressIn returns the running downloads in the answers of the heads.
-func progressIn(answers map[string]api.HeadStatus) map[string]nodestate.Progress {
-	all := map[string]nodestate.Progress{}
+func progressIn(answers map[string]api.HeadStatus) map[string]state.Progress {
+	all := map[string]state.Progress{}
 	for _, s := range answers {
 		for node, p := range s.Progress {
 			if known, ok := all[node]; !ok || p.Age < known.Age {
@@ -167,10 +168,10 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 	}
 	s.Settings = settingsOf(inv, nodes.states)
 	problems, advice := r.faults.Status(inv)
-	setWarnings(&s, r.headWarnings(s), vacantDuties(s.Duties), fullPools(inv), reserved.Waits(inv),
+	setWarnings(&s, r.headWarnings(s), vacantDuties(s.Duties), fullPools(inv), addresses.Waits(inv),
 		failedChanges(inv, now), failedRedeployments(inv), problems, expiringCredentials(inv, now))
 	s.Advice = append([]string{}, advice...)
-	s.Advice = append(s.Advice, reserved.Status(inv)...)
+	s.Advice = append(s.Advice, addresses.Status(inv)...)
 	s.Advice = append(s.Advice, waitingNetboots(inv)...)
 	return s, nil
 }
@@ -193,7 +194,7 @@ func dutiesOf(inv *inventory.Inventory) []api.DutyStatus {
 
 // imagesOf lists the osimages with the version for nodes, and the holders of the version.
 func imagesOf(inv *inventory.Inventory) []api.ImageStatus {
-	images, uses := []api.ImageStatus{}, boothistory.Uses(inv, inv.Nodes())
+	images, uses := []api.ImageStatus{}, history.Uses(inv, inv.Nodes())
 	for o := range inv.OSImages() {
 		s := api.ImageStatus{Name: o.Name, Heads: []string{}, Missing: []string{}}
 		if c, ok := inv.Cluster(); ok {
@@ -206,7 +207,7 @@ func imagesOf(inv *inventory.Inventory) []api.ImageStatus {
 			n, _ := inv.Node(name)
 			return n.InMaintenance()
 		})
-		inventory.SortNames(s.Outdated)
+		hostlist.Sort(s.Outdated)
 		if v, ok := inv.NewestVersion(o.ID); ok && inv.IsDraft(v, 0) {
 			s.Draft = v.ID
 		}

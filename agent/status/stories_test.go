@@ -157,21 +157,21 @@ func (s *story) play(word string) {
 	}
 	c := inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: report}}}
 	if part := sentParts[word]; part != "" && s.format >= inventory.PreviousFormat {
-		c.Sent = append(c.Sent, nodeconfig.Record(s.View(), n, part, s.at))
+		c.Sent = append(c.Sent, outdated.Record(s.View(), n, part, s.at))
 	}
 	s.do(c)
 }
 
-func (s *story) state() nodestate.NodeState { return reviewNodes(s.View(), reviewed, nil).states[0] }
+func (s *story) state() state.NodeState { return reviewNodes(s.View(), reviewed, nil).states[0] }
 
 func (s *story) boots() []inventory.Boot {
 	n, _ := s.View().Node("node001")
-	return boothistory.Boots(nodestate.StatusOf(s.View(), n))
+	return history.Boots(state.StatusOf(s.View(), n))
 }
 
 // finding returns the first finding of luna why without arguments.
 func (s *story) finding() api.Finding {
-	all := diagnosis.Explain(diagnosis.Facts{Now: reviewed, Inventory: s.View(), States: []nodestate.NodeState{s.state()}})
+	all := diagnosis.Explain(diagnosis.Facts{Now: reviewed, Inventory: s.View(), States: []state.NodeState{s.state()}})
 	return append(all, api.Finding{})[0]
 }
 
@@ -191,52 +191,52 @@ func TestStatesAfterTheInstaller(t *testing.T) {
 		events, state, rule string
 		isNew               bool // needs the present format
 	}{
-		"a local boot begins":             {events: onDisk + "1:uefi", state: nodestate.Booted},
-		"a local boot":                    {events: onDisk + "3:uefi 2:up", state: nodestate.Up},
-		"slow network entries":            {events: onDisk + "8:entry 5:entry 2:entry", state: nodestate.Booted},
-		"a local boot after a short run":  {events: "9:good 8:localboot 7:uefi 6:up 3:uefi 2:up", state: nodestate.Up},
-		"a local boot after a pack":       {events: onDisk + "100:pack 3:uefi 2:up", state: nodestate.Up},
-		"a last entry without iPXE":       {events: onDisk + "4:entry 3:boot.address", state: nodestate.Booted},
-		"up after an entry without iPXE":  {events: onDisk + "4:entry 3:boot.address 1:up", state: nodestate.Up, isNew: true},
-		"up after an upgrade":             {events: onDisk + "90:uefi 89:boot.address 2:upgrade 1:up", state: nodestate.Up},
-		"the firmware answers pings":      {events: onDisk + "4:entry 3:boot.address 2.9:up", state: nodestate.Booted},
-		"an installation after localboot": {events: onDisk + "9:entry 8:netboot 7:install 6:up", state: nodestate.Up},
-		"a silent disk":                   {events: onDisk + "10:uefi", state: nodestate.Stalled, rule: "disk-silent"},
-		"a silent disk with an old image": {events: onDisk + "100:pack 10:entry 9:boot.address", state: nodestate.Stalled, rule: "disk-silent"},
-		"a disk in a site without pings":  {events: "300:install 200:localboot 60:uefi", state: nodestate.Booted},
-		"the firmware starts again":       {events: onDisk + "13:entry 9:entry 5:entry 1:entry", state: nodestate.Stalled, rule: "disk-skipped"},
-		"the firmware never ends":         {events: onDisk + "50:uefi 42:uefi 34:uefi 26:uefi 18:uefi 10:uefi 2:uefi", state: nodestate.Stalled, rule: "disk-skipped"},
-		"the system on the disk crashes":  {events: onDisk + "15:entry 14:up 12:entry 11:up 9:entry 8:up 6:entry 5:up 3:entry 2:up", state: nodestate.Looping, rule: "restarts-from-disk"},
-		"the system on the disk stops":    {events: onDisk + "90:entry 89:boot.address 80:uefi 79:up 5:down", state: nodestate.Down, rule: "stopped-answering"},
+		"a local boot begins":             {events: onDisk + "1:uefi", state: state.Booted},
+		"a local boot":                    {events: onDisk + "3:uefi 2:up", state: state.Up},
+		"slow network entries":            {events: onDisk + "8:entry 5:entry 2:entry", state: state.Booted},
+		"a local boot after a short run":  {events: "9:good 8:localboot 7:uefi 6:up 3:uefi 2:up", state: state.Up},
+		"a local boot after a pack":       {events: onDisk + "100:pack 3:uefi 2:up", state: state.Up},
+		"a last entry without iPXE":       {events: onDisk + "4:entry 3:boot.address", state: state.Booted},
+		"up after an entry without iPXE":  {events: onDisk + "4:entry 3:boot.address 1:up", state: state.Up, isNew: true},
+		"up after an upgrade":             {events: onDisk + "90:uefi 89:boot.address 2:upgrade 1:up", state: state.Up},
+		"the firmware answers pings":      {events: onDisk + "4:entry 3:boot.address 2.9:up", state: state.Booted},
+		"an installation after localboot": {events: onDisk + "9:entry 8:netboot 7:install 6:up", state: state.Up},
+		"a silent disk":                   {events: onDisk + "10:uefi", state: state.Stalled, rule: "disk-silent"},
+		"a silent disk with an old image": {events: onDisk + "100:pack 10:entry 9:boot.address", state: state.Stalled, rule: "disk-silent"},
+		"a disk in a site without pings":  {events: "300:install 200:localboot 60:uefi", state: state.Booted},
+		"the firmware starts again":       {events: onDisk + "13:entry 9:entry 5:entry 1:entry", state: state.Stalled, rule: "disk-skipped"},
+		"the firmware never ends":         {events: onDisk + "50:uefi 42:uefi 34:uefi 26:uefi 18:uefi 10:uefi 2:uefi", state: state.Stalled, rule: "disk-skipped"},
+		"the system on the disk crashes":  {events: onDisk + "15:entry 14:up 12:entry 11:up 9:entry 8:up 6:entry 5:up 3:entry 2:up", state: state.Looping, rule: "restarts-from-disk"},
+		"the system on the disk stops":    {events: onDisk + "90:entry 89:boot.address 80:uefi 79:up 5:down", state: state.Down, rule: "stopped-answering"},
 
-		"three boots that work":           {events: "9:good 6:good 3:good", state: nodestate.Up},
-		"new options for each boot":       {events: "15:good 13:console 12:good 10:quiet 9:good 7:postscript 6:good 4:console 3:good", state: nodestate.Up, isNew: true},
-		"a new version for each boot":     {events: "15:install 13:pack 12:install 10:pack 9:install 5:pack 4:install", state: nodestate.Booted},
-		"a new version before the kernel": {events: "9:kernel 6:kernel 3:pack 1:kernel", state: nodestate.Booting, isNew: true},
-		"lpower before each boot":         {events: "15:good 13:lpower 12:good 10:lpower 9:good 7:lpower 6:good 4:lpower 3:good", state: nodestate.Up, isNew: true},
-		"lpower during each boot":         {events: "9:crash 7:lpower 6:crash 4:lpower 3:crash", state: nodestate.Booting, isNew: true},
-		"a loop after lpower":             {events: "15:good 10:lpower 9:crash 6:crash 3:crash", state: nodestate.Looping, rule: "restarts-during-installation"},
-		"a loop in the kernel":            {events: "9:kernel 6:kernel 1:kernel", state: nodestate.Looping, rule: "installer-silent"},
-		"a loop in the installer":         {events: "9:crash 6:crash 1:kernel", state: nodestate.Looping, rule: "restarts-during-installation"},
-		"a comment is no reason":          {events: "9:crash 6:crash 5:comment 3:crash", state: nodestate.Looping, rule: "restarts-during-installation"},
-		"a system that crashes":           {events: "15:good 12:good 9:good 6:good 3:good", state: nodestate.Looping, rule: "restarts-after-installation"},
-		"three reboots":                   {events: "12:good 9:good 6:good 3:good", state: nodestate.Up},
-		"the third reboot begins":         {events: "9:good 6:good 3:good 2:down 1:kernel", state: nodestate.Booting},
-		"the third reboot is installed":   {events: "9:good 6:good 3:good 1:install", state: nodestate.Booted},
-		"three reboots from the disk":     {events: onDisk + "12:entry 11:up 9:entry 8:up 6:entry 5:up 3:entry 2:up", state: nodestate.Up},
-		"three reboots after two crashes": {events: "18:crash 15:crash 12:good 9:good 6:good 3:good", state: nodestate.Up},
-		"three resets of the kernel":      {events: "9:kernel 7:lpower 6:kernel 4:lpower 3:kernel 2:lpower 0.5:kernel", state: nodestate.Booting, isNew: true},
-		"three late records of lpower":    {events: "9:crash 6:crash 5:late-lpower 4:crash 3:late-lpower 2:crash 1:late-lpower", state: nodestate.Booting, isNew: true},
-		"a reset of a slow kernel":        {events: "60:good 5:lpower 4:kernel 1:lpower", state: nodestate.Booting},
-		"a system that seldom answers":    {events: "15:good 12:install 9:install 6:good 3:install", state: nodestate.Looping, rule: "restarts-after-installation"},
-		"a panic after each installation": {events: "12:good 9:install 6:install 3:install", state: nodestate.Looping, rule: "restarts-after-installation"},
-		"a loader fails after reboots":    {events: "15:good 12:good 9:kernel 6:kernel 1:kernel", state: nodestate.Looping, rule: "installer-silent"},
-		"a system that runs longer":       {events: "14:good 12:good 10:good 8:good 6:good", state: nodestate.Up},
-		"a repaired script":               {events: "12:crash 9:crash 6:crash 4:postscript 1:crash", state: nodestate.Booting, isNew: true},
-		"a repaired machine":              {events: "12:crash 9:crash 6:crash 1:good", state: nodestate.Up},
-		"a repaired machine starts":       {events: "12:crash 9:crash 6:crash 1:install", state: nodestate.Booted},
-		"a hang before the network":       {events: "300:good 7:install", state: nodestate.Stalled, rule: "never-up"},
-		"a loop that ends in a hang":      {events: "300:good 14:install 13:install 12:install", state: nodestate.Stalled, rule: "never-up"},
+		"three boots that work":           {events: "9:good 6:good 3:good", state: state.Up},
+		"new options for each boot":       {events: "15:good 13:console 12:good 10:quiet 9:good 7:postscript 6:good 4:console 3:good", state: state.Up, isNew: true},
+		"a new version for each boot":     {events: "15:install 13:pack 12:install 10:pack 9:install 5:pack 4:install", state: state.Booted},
+		"a new version before the kernel": {events: "9:kernel 6:kernel 3:pack 1:kernel", state: state.Booting, isNew: true},
+		"lpower before each boot":         {events: "15:good 13:lpower 12:good 10:lpower 9:good 7:lpower 6:good 4:lpower 3:good", state: state.Up, isNew: true},
+		"lpower during each boot":         {events: "9:crash 7:lpower 6:crash 4:lpower 3:crash", state: state.Booting, isNew: true},
+		"a loop after lpower":             {events: "15:good 10:lpower 9:crash 6:crash 3:crash", state: state.Looping, rule: "restarts-during-installation"},
+		"a loop in the kernel":            {events: "9:kernel 6:kernel 1:kernel", state: state.Looping, rule: "installer-silent"},
+		"a loop in the installer":         {events: "9:crash 6:crash 1:kernel", state: state.Looping, rule: "restarts-during-installation"},
+		"a comment is no reason":          {events: "9:crash 6:crash 5:comment 3:crash", state: state.Looping, rule: "restarts-during-installation"},
+		"a system that crashes":           {events: "15:good 12:good 9:good 6:good 3:good", state: state.Looping, rule: "restarts-after-installation"},
+		"three reboots":                   {events: "12:good 9:good 6:good 3:good", state: state.Up},
+		"the third reboot begins":         {events: "9:good 6:good 3:good 2:down 1:kernel", state: state.Booting},
+		"the third reboot is installed":   {events: "9:good 6:good 3:good 1:install", state: state.Booted},
+		"three reboots from the disk":     {events: onDisk + "12:entry 11:up 9:entry 8:up 6:entry 5:up 3:entry 2:up", state: state.Up},
+		"three reboots after two crashes": {events: "18:crash 15:crash 12:good 9:good 6:good 3:good", state: state.Up},
+		"three resets of the kernel":      {events: "9:kernel 7:lpower 6:kernel 4:lpower 3:kernel 2:lpower 0.5:kernel", state: state.Booting, isNew: true},
+		"three late records of lpower":    {events: "9:crash 6:crash 5:late-lpower 4:crash 3:late-lpower 2:crash 1:late-lpower", state: state.Booting, isNew: true},
+		"a reset of a slow kernel":        {events: "60:good 5:lpower 4:kernel 1:lpower", state: state.Booting},
+		"a system that seldom answers":    {events: "15:good 12:install 9:install 6:good 3:install", state: state.Looping, rule: "restarts-after-installation"},
+		"a panic after each installation": {events: "12:good 9:install 6:install 3:install", state: state.Looping, rule: "restarts-after-installation"},
+		"a loader fails after reboots":    {events: "15:good 12:good 9:kernel 6:kernel 1:kernel", state: state.Looping, rule: "installer-silent"},
+		"a system that runs longer":       {events: "14:good 12:good 10:good 8:good 6:good", state: state.Up},
+		"a repaired script":               {events: "12:crash 9:crash 6:crash 4:postscript 1:crash", state: state.Booting, isNew: true},
+		"a repaired machine":              {events: "12:crash 9:crash 6:crash 1:good", state: state.Up},
+		"a repaired machine starts":       {events: "12:crash 9:crash 6:crash 1:install", state: state.Booted},
+		"a hang before the network":       {events: "300:good 7:install", state: state.Stalled, rule: "never-up"},
+		"a loop that ends in a hang":      {events: "300:good 14:install 13:install 12:install", state: state.Stalled, rule: "never-up"},
 	} {
 		inFormats(t, name, tt.isNew, func(t *testing.T, format int) {
 			s := newStory(t, format, tt.events)
@@ -353,7 +353,7 @@ func TestLongBoot(t *testing.T) {
 func TestLocalBootIsOneBoot(t *testing.T) {
 	inFormats(t, "UEFI", false, func(t *testing.T, format int) {
 		boots := newStory(t, format, "300:good 200:localboot 3:uefi 2:up").boots()
-		if len(boots) != 2 || !boots[1].Start.Equal(reviewed.Add(-3*time.Minute)) || !boothistory.End(boots[1]).Equal(reviewed.Add(-2*time.Minute)) {
+		if len(boots) != 2 || !boots[1].Start.Equal(reviewed.Add(-3*time.Minute)) || !history.End(boots[1]).Equal(reviewed.Add(-2*time.Minute)) {
 			t.Errorf("boots: %+v", boots)
 		}
 	})
@@ -361,14 +361,14 @@ func TestLocalBootIsOneBoot(t *testing.T) {
 
 func TestShutdownAndWakeUp(t *testing.T) {
 	for name, tt := range map[string]struct{ events, state, problem string }{
-		"the system still runs":     {"1:shutdown", nodestate.Up, ""},
-		"nobody waits for the end":  {"90:shutdown 82:down", nodestate.Off, ""},
-		"late results of pings":     {"9:shutdown 8:off 8:up 7:down", nodestate.Off, ""},
-		"a crash much later":        {"90:shutdown 5:down", nodestate.Down, "down "},
-		"a crash of the next boot":  {"9:shutdown 8:off 7:good 5:down", nodestate.Down, "down "},
-		"the self-test":             {"9:shutdown 8:off 7:on 7:down", nodestate.Booting, ""},
-		"the machine does not wake": {"13:shutdown 12:off 11:on", nodestate.Down, "down power.on"},
-		"short jobs":                {"30:on 29:good 28:shutdown 27:down 20:on 19:good 18:shutdown 17:off 9:on 8:good 7:shutdown 6:down 3:on 2:good", nodestate.Up, ""},
+		"the system still runs":     {"1:shutdown", state.Up, ""},
+		"nobody waits for the end":  {"90:shutdown 82:down", state.Off, ""},
+		"late results of pings":     {"9:shutdown 8:off 8:up 7:down", state.Off, ""},
+		"a crash much later":        {"90:shutdown 5:down", state.Down, "down "},
+		"a crash of the next boot":  {"9:shutdown 8:off 7:good 5:down", state.Down, "down "},
+		"the self-test":             {"9:shutdown 8:off 7:on 7:down", state.Booting, ""},
+		"the machine does not wake": {"13:shutdown 12:off 11:on", state.Down, "down power.on"},
+		"short jobs":                {"30:on 29:good 28:shutdown 27:down 20:on 19:good 18:shutdown 17:off 9:on 8:good 7:shutdown 6:down 3:on 2:good", state.Up, ""},
 	} {
 		s := newStory(t, inventory.FormatVersion, "300:good "+tt.events)
 		problem := ""

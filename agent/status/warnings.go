@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 )
 
@@ -83,15 +84,15 @@ func fullPools(inv *inventory.Inventory) []finding.Warning {
 func failedRedeployments(inv *inventory.Inventory) []finding.Warning {
 	var names []string
 	for n := range inv.Nodes() {
-		isInUse := !nodestate.StatusOf(inv, n).Off && !n.InMaintenance()
-		if isInUse && nodestate.IsRejected(inv, n) {
+		isInUse := !state.StatusOf(inv, n).Off && !n.InMaintenance()
+		if isInUse && state.IsRejected(inv, n) {
 			names = append(names, n.Name)
 		}
 	}
 	if names == nil {
 		return nil
 	}
-	nodes := inventory.CompressHostlist(names)
+	nodes := hostlist.Compress(names)
 	w := finding.New("failed-redeployment", "the redeployment of "+nodes+" has failed", finding.Subjects{"nodes": nodes})
 	return []finding.Warning{finding.EndingWith(w, "luna why "+nodes)}
 }

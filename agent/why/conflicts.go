@@ -26,7 +26,7 @@ type conflictChecks struct {
 }
 
 // find returns the address conflicts of the selected nodes. In a large cluster without a selection, nodes with problems come first.
-func (c *conflictChecks) find(ctx context.Context, sources Sources, selected []string, states []nodestate.NodeState) []finding.Warning {
+func (c *conflictChecks) find(ctx context.Context, sources Sources, selected []string, states []state.NodeState) []finding.Warning {
 	wire, ok := sources.(wireSources)
 	if !ok {
 		return nil

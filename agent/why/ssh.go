@@ -41,14 +41,14 @@ func sshTargets(f diagnosis.Facts, isNeighbour func(netip.Addr) bool) (targets [
 	for _, name := range f.Selected {
 		selected[name] = true
 	}
-	var states []nodestate.NodeState
+	var states []state.NodeState
 	for _, s := range f.States {
 		up := f.Now.Sub(s.Since)
-		if s.State == nodestate.Up && s.Stage != "" && up >= sshDelay && (selected[s.Name] || f.Selected == nil && up < eventsAge) {
+		if s.State == state.Up && s.Stage != "" && up >= sshDelay && (selected[s.Name] || f.Selected == nil && up < eventsAge) {
 			states = append(states, s)
 		}
 	}
-	slices.SortStableFunc(states, func(a, b nodestate.NodeState) int { return b.Since.Compare(a.Since) })
+	slices.SortStableFunc(states, func(a, b state.NodeState) int { return b.Since.Compare(a.Since) })
 	for _, s := range states[:min(len(states), maxAsked)] {
 		if address, network := bootAddress(f.Inventory, s.Name); network != nil && (network.Gateway != nil || isNeighbour(address)) {
 			targets = append(targets, sshTarget{s.Name, netip.AddrPortFrom(address, sshPort), s.Since.UnixNano()})

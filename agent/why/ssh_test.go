@@ -48,12 +48,12 @@ func TestRefusing(t *testing.T) {
 
 func TestSSHTargets(t *testing.T) {
 	now := time.Now()
-	states := map[string]nodestate.NodeState{
-		"recent":    {State: nodestate.Up, Stage: plan.StageSuccess, Since: now.Add(-time.Hour)},
-		"old":       {State: nodestate.Up, Stage: plan.StageSuccess, Since: now.Add(-9 * time.Hour)},
-		"starting":  {State: nodestate.Up, Stage: plan.StageSuccess, Since: now.Add(-time.Second)},
-		"no-boot":   {State: nodestate.Up, Since: now.Add(-time.Hour)},
-		"not-there": {State: nodestate.Down, Stage: plan.StageSuccess, Since: now.Add(-time.Hour)},
+	states := map[string]state.NodeState{
+		"recent":    {State: state.Up, Stage: plan.StageSuccess, Since: now.Add(-time.Hour)},
+		"old":       {State: state.Up, Stage: plan.StageSuccess, Since: now.Add(-9 * time.Hour)},
+		"starting":  {State: state.Up, Stage: plan.StageSuccess, Since: now.Add(-time.Second)},
+		"no-boot":   {State: state.Up, Since: now.Add(-time.Hour)},
+		"not-there": {State: state.Down, Stage: plan.StageSuccess, Since: now.Add(-time.Hour)},
 	}
 	tx := inventory.Empty().Begin()
 	tx.Put(&inventory.Network{ID: 1, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.30.0.0/16")}})

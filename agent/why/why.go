@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/diagnosis"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 )
 
@@ -34,7 +35,7 @@ const (
 type Sources interface {
 	View() *inventory.Inventory
 	Status(ctx context.Context) (api.ClusterStatus, error)
-	States(ctx context.Context, names []string) []nodestate.NodeState
+	States(ctx context.Context, names []string) []state.NodeState
 	Events(ctx context.Context, q api.EventQuery) []api.Event
 	Machines(ctx context.Context) []api.Machine
 	MACs(ctx context.Context) ([]api.PortMAC, error)
@@ -111,10 +112,10 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 
 // events returns the events of the nodes for which package diagnosis looks for a cause. A running node has no cause, and an installed
 // node has a cause only in requests with selected nodes. The events of 10,000 nodes would have a size of 30 MB for each head.
-func (e *Explainer) events(ctx context.Context, states []nodestate.NodeState, selected bool, since time.Time) []api.Event {
+func (e *Explainer) events(ctx context.Context, states []state.NodeState, selected bool, since time.Time) []api.Event {
 	var nodes []string
 	for _, s := range states {
-		if s.State != nodestate.Up && (selected || s.State != nodestate.Booted) {
+		if s.State != state.Up && (selected || s.State != state.Booted) {
 			nodes = append(nodes, s.Name)
 		}
 	}
@@ -122,8 +123,8 @@ func (e *Explainer) events(ctx context.Context, states []nodestate.NodeState, se
 		return nil
 	}
 	q := api.EventQuery{Since: since}
-	if len(nodes) <= inventory.MaxHostlist { // otherwise all nodes
-		q.Node = inventory.CompressHostlist(nodes)
+	if len(nodes) <= hostlist.MaxNames { // otherwise all nodes
+		q.Node = hostlist.Compress(nodes)
 	}
 	return e.machineEvents(ctx, q)
 }
@@ -137,7 +138,7 @@ func (e *Explainer) cardEvents(ctx context.Context, inv *inventory.Inventory, se
 	if len(nodes) == 0 {
 		return nil
 	}
-	q := api.EventQuery{Node: inventory.CompressHostlist(nodes[:min(len(nodes), maxAsked)])}
+	q := api.EventQuery{Node: hostlist.Compress(nodes[:min(len(nodes), maxAsked)])}
 	byNode := map[string][]api.Event{}
 	for _, event := range e.machineEvents(ctx, q) {
 		byNode[event.Node] = append(byNode[event.Node], event)
@@ -154,9 +155,9 @@ func (e *Explainer) machineEvents(ctx context.Context, q api.EventQuery) []api.E
 }
 
 // withProblem returns the nodes whose state is a problem.
-func withProblem(states []nodestate.NodeState) (nodes []string) {
+func withProblem(states []state.NodeState) (nodes []string) {
 	for _, s := range states {
-		if !slices.Contains([]string{nodestate.Up, nodestate.Off, nodestate.Booting, nodestate.Service, nodestate.Netboot, api.NodeMaintenance}, api.CountsAs(s)) {
+		if !slices.Contains([]string{state.Up, state.Off, state.Booting, state.Service, state.Netboot, api.NodeMaintenance}, api.CountsAs(s)) {
 			nodes = append(nodes, s.Name)
 		}
 	}
@@ -235,7 +236,7 @@ func (e *Explainer) ask(ctx context.Context, nodes []string, r api.PowerRequest)
 		return results
 	}
 	// An error concerns the whole request. The findings then have no power states.
-	_ = e.sources.Power(ctx, inventory.CompressHostlist(nodes), r, true, func(event api.JobEvent) {
+	_ = e.sources.Power(ctx, hostlist.Compress(nodes), r, true, func(event api.JobEvent) {
 		if event.Power != nil && event.Power.Head != "" { // without a head, the node has no BMC
 			results[event.Power.Node] = *event.Power
 		}

@@ -1,4 +1,4 @@
-package bootpath
+package method
 
 import (
 	"cmp"

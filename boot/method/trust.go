@@ -1,4 +1,4 @@
-package bootpath
+package method
 
 import (
 	"fmt"
@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/inventory/hostlist"
+	"github.com/clustervision/luna/node/state"
 )
 
 // DistrustsShim returns the hardware of a node if its firmware had no certificate for a shim at the last report.
 // The result is nil if one side is unknown, or if the report may be from another machine.
 func DistrustsShim(inv *inventory.Inventory, n *inventory.Node, s inventory.SignedBoot) *inventory.HardwareRecord {
-	h, ok := present.Hardware(inv, n)
+	h, ok := state.Hardware(inv, n)
 	if !ok || len(h.UEFICAs) == 0 || len(s.ShimChains) == 0 {
 		return nil
 	}
@@ -38,7 +39,7 @@ func ShimWarnings(inv *inventory.Inventory, o *inventory.OSImage, s inventory.Si
 	}
 	if nodes := refusingNodes(inv, o.ID, s); len(nodes) > 0 {
 		all = append(all, fmt.Sprintf("Secure Boot on %s will refuse the shim of osimage '%s', because the firmware lacked %s at the last installation: "+
-			"add the CA to the db of the firmware, or build with a shim that the firmware trusts", inventory.CompressHostlist(nodes), o.Name, issuers))
+			"add the CA to the db of the firmware, or build with a shim that the firmware trusts", hostlist.Compress(nodes), o.Name, issuers))
 	}
 	return all
 }

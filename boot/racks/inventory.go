@@ -1,4 +1,4 @@
-package topology
+package racks
 
 import (
 	"fmt"
@@ -30,7 +30,7 @@ func RackTag(n *inventory.Node) string {
 
 // NodeOf returns a node of a group as a receiver.
 func NodeOf(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) Node {
-	isCompressed := bootpath.Root(g.GroupSettings) == plan.RootCompressed
+	isCompressed := method.Root(g.GroupSettings) == plan.RootCompressed
 	image := fmt.Sprint(g.OSImage, isCompressed)
 	if g.Version != nil {
 		image += " " + *g.Version

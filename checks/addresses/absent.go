@@ -1,9 +1,10 @@
-package reserved
+package addresses
 
 import (
 	"fmt"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // WaitForHeads returns a warning about the changed nodes whose boot address a head with an old state could still give to another
@@ -22,13 +23,13 @@ func WaitForHeads(before, after *inventory.Inventory, absent func() []string) []
 	if heads == nil {
 		return nil
 	}
-	return []string{describeWait(after, nodes, "down ("+inventory.CompressHostlist(heads)+")")}
+	return []string{describeWait(after, nodes, "down ("+hostlist.Compress(heads)+")")}
 }
 
 // describeWait says why nodes wait for a head, and what ends the wait. absence continues "a head that is".
 func describeWait(inv *inventory.Inventory, nodes []string, absence string) string {
-	inventory.SortNames(nodes)
-	waiting := inventory.CompressHostlist(nodes)
+	hostlist.Sort(nodes)
+	waiting := hostlist.Compress(nodes)
 	return fmt.Sprintf("DHCP gives no address to %s for up to %.0f hours, because a head that is %s may still give it to the earlier machine: %s",
 		waiting, inventory.RetiredFor.Hours(), absence, inventory.RemedyForRetired(waiting))
 }

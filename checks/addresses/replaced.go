@@ -1,10 +1,11 @@
-package reserved
+package addresses
 
 import (
 	"fmt"
 	"slices"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // This file has the warnings about nodes that get another machine, or lose a card.
@@ -25,7 +26,7 @@ func replacedMachines(inv *inventory.Inventory, replaced []*inventory.Node) []st
 	case 1:
 		return []string{fmt.Sprintf("the machine %s may still use %s, an address of node '%s': unless it is the same machine, disconnect it and its BMC before the node boots", example.MAC, example.Addr, nodes[0])}
 	}
-	return []string{fmt.Sprintf("other machines may still use the addresses of nodes %s: disconnect them and their BMCs before the nodes boot", inventory.CompressHostlist(nodes))}
+	return []string{fmt.Sprintf("other machines may still use the addresses of nodes %s: disconnect them and their BMCs before the nodes boot", hostlist.Compress(nodes))}
 }
 
 // contested returns an address of a node that another machine may have, preferably not that of the BMC.
@@ -78,7 +79,7 @@ func removedCards(before, after *inventory.Inventory, changed []*inventory.Node)
 		return nil
 	}
 	return []string{fmt.Sprintf("a machine that has booted as %s from a removed card of other_macs still has the addresses of the node: "+
-		"if it is the wrong machine, switch it off", inventory.CompressHostlist(nodes))}
+		"if it is the wrong machine, switch it off", hostlist.Compress(nodes))}
 }
 
 // withNewMAC returns the nodes that have got another MAC address.

@@ -1,4 +1,4 @@
-package reserved
+package addresses
 
 import (
 	"net/netip"

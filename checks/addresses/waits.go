@@ -1,4 +1,4 @@
-package reserved
+package addresses
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // Wait is a node that gets no address by DHCP, because another machine runs with one of its addresses.
@@ -68,10 +69,10 @@ func Waits(inv *inventory.Inventory) (warnings []finding.Warning) {
 		for _, w := range exchanged {
 			others = append(others, w.Other.Name)
 		}
-		inventory.SortNames(others)
+		hostlist.Sort(others)
 		text := fmt.Sprintf("DHCP gives no address to %s while the machine of another node has it (%s): switch off %s, and wait a minute before the next start. "+
 			"If these machines already have their new addresses, run `luna address release %[3]s`",
-			waiting(exchanged), exchanged[0], inventory.CompressHostlist(others))
+			waiting(exchanged), exchanged[0], hostlist.Compress(others))
 		warnings = append(warnings, finding.ExchangedMachines.New(text, exchanged[0].subjects()))
 	}
 	if retired != nil {
@@ -85,8 +86,8 @@ func waiting(all []Wait) string {
 	for _, w := range all {
 		nodes = append(nodes, w.Node.Name)
 	}
-	inventory.SortNames(nodes)
-	return inventory.CompressHostlist(nodes)
+	hostlist.Sort(nodes)
+	return hostlist.Compress(nodes)
 }
 
 // isEntangled reports whether a node waits for its new address, or another node for the old one. A redeployment then reaches the

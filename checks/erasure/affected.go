@@ -40,7 +40,7 @@ func treatsDisksAlike(before, after *inventory.Inventory, group inventory.ID) bo
 	changed := *was
 	changed.Comment = is.Comment
 	changed.Vars = is.Vars
-	if sets, _ := bootpath.DiskSets(was.GroupSettings); sets == nil { // otherwise an interface can need a newer installer, for which an erasure waits
+	if sets, _ := method.DiskSets(was.GroupSettings); sets == nil { // otherwise an interface can need a newer installer, for which an erasure waits
 		changed.Interfaces = is.Interfaces
 	}
 	return reflect.DeepEqual(&changed, is)

@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -30,7 +31,7 @@ func (m messages) add(n *inventory.Node, texts ...string) {
 
 func (m messages) texts() (all []string) {
 	for _, text := range slices.Sorted(maps.Keys(m)) {
-		all = append(all, strings.ReplaceAll(text, nodes, inventory.CompressHostlist(m[text])))
+		all = append(all, strings.ReplaceAll(text, nodes, hostlist.Compress(m[text])))
 	}
 	return all
 }
@@ -61,7 +62,7 @@ func newReader(inv *inventory.Inventory) reader {
 
 func (r reader) rootOf(g *inventory.Group) string {
 	if r.roots[g.ID] == "" {
-		r.roots[g.ID] = bootpath.Root(g.GroupSettings)
+		r.roots[g.ID] = method.Root(g.GroupSettings)
 	}
 	return r.roots[g.ID]
 }
@@ -69,7 +70,7 @@ func (r reader) rootOf(g *inventory.Group) string {
 func (r reader) declaresDisks(g *inventory.Group) bool {
 	has, known := r.hasDisks[g.ID]
 	if !known {
-		sets, _ := bootpath.DiskSets(g.GroupSettings)
+		sets, _ := method.DiskSets(g.GroupSettings)
 		has = sets != nil
 		r.hasDisks[g.ID] = has
 	}
@@ -89,13 +90,13 @@ func (r reader) outlook(n *inventory.Node) outlook {
 	case o.order.Replaces() && r.declaresDisks(g):
 		o.erases = erasedOn(n, o.order)
 		o.target = string(n.MAC) + *cmp.Or(g.Disks, new(""))
-	case o.order.Wipe && bootpath.HasForeignData(r.inv, g, n):
+	case o.order.Wipe && method.HasForeignData(r.inv, g, n):
 		o.erases = ErasedAfterNetboot
 		if n.LocalBoot {
 			o.erases += ", as soon as localboot is off"
 		}
 	case n.LocalBoot, o.permanent.warning != "":
-	case bootpath.HasForeignData(r.inv, g, n):
+	case method.HasForeignData(r.inv, g, n):
 		o.note = "the osimage of " + nodes + " waits, because " + released.ForeignData + ". To permit this: luna node reinstall " + nodes + " --wipe"
 	case root == plan.RootScript:
 		o.erases, o.note = erasedByScript(s, g)
@@ -105,7 +106,7 @@ func (r reader) outlook(n *inventory.Node) outlook {
 		if o.erases != "" {
 			o.target = string(n.MAC) + *cmp.Or(g.PartScript, new(""))
 		}
-	case !bootpath.MayHaveSystem(s, g), r.inv.IsInstalled(n):
+	case !method.MayHaveSystem(s, g), r.inv.IsInstalled(n):
 	case root == plan.RootDisk && !o.order.KeepSystem:
 		o.note = "the next boot of " + nodes + " looks at the disks. A finished installation stays, and empty disks are installed"
 		if s.Disks.MAC != "" && s.Disks.MAC != n.MAC {
@@ -131,7 +132,7 @@ func erasedByScript(s inventory.Status, g *inventory.Group) (erases, note string
 	switch {
 	case s.Disks.Bootable:
 		return "whatever the partscript erases, also the finished installation and its preserved file systems", ""
-	case s.Disks.MAC == "" && !bootpath.MayHaveSystem(s, g):
+	case s.Disks.MAC == "" && !method.MayHaveSystem(s, g):
 		return "", ""
 	case s.Disks.Scripted:
 		return "", "the disks of " + nodes + " may have a finished installation and preserved file systems, which the partscript can erase"
@@ -170,7 +171,7 @@ func Armed(inv *inventory.Inventory) map[string][]string {
 	armed := map[string][]string{}
 	r := newReader(inv)
 	for g := range inv.Groups() {
-		if !r.declaresDisks(g) && bootpath.Root(g.GroupSettings) != plan.RootScript {
+		if !r.declaresDisks(g) && method.Root(g.GroupSettings) != plan.RootScript {
 			continue
 		}
 		for n := range inv.NodesOf(g.ID) {
@@ -208,7 +209,7 @@ func AfterRestore(backup *inventory.Inventory) []string {
 		}
 		g, _ := backup.GroupByID(n.Group)
 		d := backup.StoredStatus(n.ID).Disks
-		switch root := bootpath.Root(g.GroupSettings); {
+		switch root := method.Root(g.GroupSettings); {
 		case n.LocalBoot:
 		case root == plan.RootScript && (d.Foreign || r.startsWriter(n)): // the partscript waits
 		case root == plan.RootScript:

@@ -49,7 +49,7 @@ func (r reader) selection(n *inventory.Node, entry *inventory.Netboot, when stri
 	g, _ := r.inv.GroupByID(n.Group)
 	if entry.Installs() {
 		text += ". Its start sets localboot=yes"
-	} else if entry.MayWrite() && bootpath.Root(g.GroupSettings) == plan.RootScript {
+	} else if entry.MayWrite() && method.Root(g.GroupSettings) == plan.RootScript {
 		text += ". Afterwards, the partscript waits for luna node reinstall, unless the entry has after=osimage"
 	}
 	if entry.MayWrite() && r.inv.PendingReinstallation(n).Order > 0 {
@@ -71,7 +71,7 @@ const lostProtection = "a netboot entry may have written to the disks of " + nod
 // holdsPartscript reports whether the heads keep the partscript of a node from the data of an entry.
 func (r reader) holdsPartscript(n *inventory.Node) bool {
 	g, _ := r.inv.GroupByID(n.Group)
-	return bootpath.HasForeignData(r.inv, g, n)
+	return method.HasForeignData(r.inv, g, n)
 }
 
 // selectionChanges returns a warning for each new or changed selection.

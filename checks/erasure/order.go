@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -19,7 +20,7 @@ func Describe(c inventory.ReinstallNodes) string {
 	if c.Adopt {
 		effect = "adopts the disks, and " + effect
 	}
-	return fmt.Sprintf("the next boot of %[1]s %[2]s. A waiting installer continues at once. To restart: lpower %[1]s reset", inventory.CompressHostlist(c.Nodes), effect)
+	return fmt.Sprintf("the next boot of %[1]s %[2]s. A waiting installer continues at once. To restart: lpower %[1]s reset", hostlist.Compress(c.Nodes), effect)
 }
 
 // Obstacles returns the reasons why an order may have another effect than the administrator expects.
@@ -57,7 +58,7 @@ func undeclared(g *inventory.Group, list string) []string {
 		return nil
 	}
 	mounts := strings.Split(list, ",")
-	sets, _ := bootpath.DiskSets(g.GroupSettings)
+	sets, _ := method.DiskSets(g.GroupSettings)
 	for _, set := range sets {
 		for _, v := range set.Volumes {
 			mounts = slices.DeleteFunc(mounts, func(mount string) bool { return mount == v.Mount })

@@ -1,4 +1,4 @@
-package faults
+package settings
 
 import (
 	"fmt"
@@ -72,7 +72,7 @@ func ofBoot(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) (al
 	settings := image.OSImageSettings
 	settings.KernOpts = inv.KernelOptions(g, n)
 	_, wrong := inventory.SplitKernopts(settings.KernOpts)
-	if err := bootpath.CheckFIPS(image.Name, settings); err != nil && !bootpath.WantsFIPS(image.OSImageSettings) {
+	if err := method.CheckFIPS(image.Name, settings); err != nil && !method.WantsFIPS(image.OSImageSettings) {
 		wrong = append(wrong, err.Error())
 	}
 	for _, why := range wrong {
@@ -106,7 +106,7 @@ func ofBoots(inv *inventory.Inventory, s scope) []fault {
 
 // ofFIPS returns an incomplete FIPS mode.
 func ofFIPS(_ *inventory.Inventory, o *inventory.OSImage) []fault {
-	if err := bootpath.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
+	if err := method.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
 		return []fault{{"osimage", o.Name, err.Error(), fmt.Sprint(o.ID, " fips"), unsafe, nil}}
 	}
 	return nil

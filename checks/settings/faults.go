@@ -1,16 +1,16 @@
-// Package faults has all rules about stored settings: see rules.go.
+// Package settings has all rules about stored settings: see rules.go.
 //
 // One list serves two purposes. `luna cluster status` shows the list. A head also compares the lists before and after
 // each command, and refuses the command or warns. So a value from an earlier release stays, and blocks no other change.
 // The state machine does not use the rules, so they need no format.
-package faults
+package settings
 
 import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/internal/plural"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // fault is a setting that cannot work, or has not the expected effect.
@@ -85,7 +85,7 @@ func fold(all []fault, most int, remedy string) (warnings []finding.Warning) {
 		objects[f.text] = append(objects[f.text], f.name)
 	}
 	for _, f := range first[:min(len(first), most)] {
-		warnings = append(warnings, f.warning(inventory.CompressHostlist(objects[f.text])))
+		warnings = append(warnings, f.warning(hostlist.Compress(objects[f.text])))
 	}
 	if len(first) > most {
 		more := plural.Count(len(first)-most, "more setting or name has a fault", "more settings or names have faults")

@@ -1,4 +1,4 @@
-package faults
+package settings
 
 import (
 	"fmt"
@@ -13,19 +13,19 @@ import (
 // This file has the faults in the boot settings of a group that do not depend on a version.
 
 func ofNoRoot(_ *inventory.Inventory, g *inventory.Group) []fault {
-	return plain(warning, bootpath.NoRoot(g))
+	return plain(warning, method.NoRoot(g))
 }
 
 func ofUnusedPartScript(_ *inventory.Inventory, g *inventory.Group) []fault {
-	if !bootpath.SkipsPartScript(g.GroupSettings) {
+	if !method.SkipsPartScript(g.GroupSettings) {
 		return nil
 	}
-	place := strings.NewReplacer(plan.RootTmpfs, "a tmpfs", plan.RootDisk, "on the disks of the layout").Replace(bootpath.Root(g.GroupSettings))
+	place := strings.NewReplacer(plan.RootTmpfs, "a tmpfs", plan.RootDisk, "on the disks of the layout").Replace(method.Root(g.GroupSettings))
 	return plain(advice, fmt.Sprintf("the partscript of group '%[1]s' does not run, because the root is %[2]s. To run the partscript: luna group set %[1]s root=script", g.Name, place))
 }
 
 func ofUnusedDisks(_ *inventory.Inventory, g *inventory.Group) []fault {
-	_, ignored := bootpath.DiskSets(g.GroupSettings)
+	_, ignored := method.DiskSets(g.GroupSettings)
 	if ignored == "" {
 		return nil
 	}
@@ -33,7 +33,7 @@ func ofUnusedDisks(_ *inventory.Inventory, g *inventory.Group) []fault {
 }
 
 func ofTorrent(inv *inventory.Inventory, g *inventory.Group) []fault {
-	_, problem := bootpath.Torrent(inv, g)
+	_, problem := method.Torrent(inv, g)
 	if problem == "" {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package faults
+package settings
 
 import (
 	"crypto/sha256"
@@ -22,9 +22,9 @@ func ofLeftovers(inv *inventory.Inventory, s scope) []fault {
 	if !s.accounts {
 		return nil
 	}
-	r := render.NewForCheck(inv)
+	r := templates.NewForCheck(inv)
 	image := imagecheck.Image{Resolve: Resolver(inv), HasKeys: HasKeys(inv)}
-	members := sync.OnceValue(func() map[string][]*inventory.Node { return render.NodesByScope(inv) })
+	members := sync.OnceValue(func() map[string][]*inventory.Node { return templates.NodesByScope(inv) })
 	return each(true, inv.Files(), func(f *inventory.File) (all []fault) {
 		owner, path := inventory.SplitFileName(f.Name)
 		if f.Link != nil || !imagecheck.Examines(path) {
@@ -46,7 +46,7 @@ func ofLeftovers(inv *inventory.Inventory, s scope) []fault {
 }
 
 // textsOf returns the groups that get a file, by the text that several of their nodes share.
-func textsOf(inv *inventory.Inventory, r *render.Renderer, f *inventory.File, inScope []*inventory.Node) map[string][]imagecheck.Group {
+func textsOf(inv *inventory.Inventory, r *templates.Renderer, f *inventory.File, inScope []*inventory.Node) map[string][]imagecheck.Group {
 	_, path := inventory.SplitFileName(f.Name)
 	texts := map[string][]imagecheck.Group{}
 	for g, nodes := range receivers(inv, f, inScope) {
@@ -69,7 +69,7 @@ func receivers(inv *inventory.Inventory, f *inventory.File, inScope []*inventory
 	found := map[*inventory.Group][]*inventory.Node{}
 	for _, n := range inScope {
 		g, _ := inv.GroupByID(n.Group)
-		if len(found[g]) < 2 && render.Gets(inv, n, f) {
+		if len(found[g]) < 2 && templates.Gets(inv, n, f) {
 			found[g] = append(found[g], n)
 		}
 	}
@@ -83,7 +83,7 @@ func receivers(inv *inventory.Inventory, f *inventory.File, inScope []*inventory
 
 // sharedText returns the lines of a file that are equal on two nodes, because the other lines are no copies from one machine.
 // The constant lines of a template stand in for a missing node.
-func sharedText(r *render.Renderer, f *inventory.File, nodes []*inventory.Node) (string, error) {
+func sharedText(r *templates.Renderer, f *inventory.File, nodes []*inventory.Node) (string, error) {
 	source, err := f.Bytes()
 	if err != nil || !f.Template {
 		return textfile.Plain(string(source)), err
@@ -104,9 +104,9 @@ func sharedText(r *render.Renderer, f *inventory.File, nodes []*inventory.Node) 
 
 // GroupForCheck returns the settings with which a group replaces files of a tree, or creates disks.
 func GroupForCheck(inv *inventory.Inventory, g *inventory.Group) imagecheck.Group {
-	scripts := bootpath.Work(g).Scripts()
-	group := imagecheck.Group{Root: bootpath.Root(g.GroupSettings), Scripts: scripts.Pre + "\n" + scripts.Part + "\n" + scripts.Post}
-	sets, _ := bootpath.DiskSets(g.GroupSettings) // ignored disks get no entries
+	scripts := method.Work(g).Scripts()
+	group := imagecheck.Group{Root: method.Root(g.GroupSettings), Scripts: scripts.Pre + "\n" + scripts.Part + "\n" + scripts.Post}
+	sets, _ := method.DiskSets(g.GroupSettings) // ignored disks get no entries
 	for _, set := range sets {
 		for _, v := range set.Volumes {
 			group.Mounts = append(group.Mounts, v.Mount)

@@ -1,4 +1,4 @@
-package faults
+package settings
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ func ofNetboots(inv *inventory.Inventory, s scope) []fault {
 		if why := contradiction(inv, entry); why != "" {
 			all = append(all, fault{"netboot", entry.Name, fmt.Sprintf("netboot entry '%s' %s", entry.Name, why), fmt.Sprint(entry.ID, why), malformed, nil})
 		}
-		if err := bootpath.CheckNetbootFiles(inv, entry); err != nil {
+		if err := method.CheckNetbootFiles(inv, entry); err != nil {
 			all = append(all, plain(warning, err.Error())...)
 		}
 		return all
@@ -35,8 +35,8 @@ func contradiction(inv *inventory.Inventory, entry *inventory.Netboot) string {
 		}
 	}
 	hasProgram := entry.EFI != "" || entry.Kernel != ""
-	efi, hasEFI := bootpath.ProgramOf(inv, entry.EFI)
-	kernel, hasKernel := bootpath.ProgramOf(inv, entry.Kernel)
+	efi, hasEFI := method.ProgramOf(inv, entry.EFI)
+	kernel, hasKernel := method.ProgramOf(inv, entry.Kernel)
 	switch {
 	case len(files) > inventory.MaxNetbootFiles:
 		return fmt.Sprintf("has %d files: at most %d are possible", len(files), inventory.MaxNetbootFiles)
@@ -67,7 +67,7 @@ func ofNetbootOptions(inv *inventory.Inventory, s scope) []fault {
 		if missing := missingFiles(entry, entry.Script); missing != "" {
 			add(advice, "lacks "+missing+", so the download in its script fails", "files+")
 		}
-		if entry.Initrd == "" && slices.ContainsFunc(kernopts.Split(entry.KernOpts), bootpath.NamesInitrd) {
+		if entry.Initrd == "" && slices.ContainsFunc(kernopts.Split(entry.KernOpts), method.NamesInitrd) {
 			add(warning, "has no initrd, and initrd= in its kernopts loads none", "initrd")
 		}
 		return all
@@ -106,7 +106,7 @@ func ofSelections(inv *inventory.Inventory, s scope) []fault {
 		if !ok {
 			return nil
 		}
-		if err := bootpath.CheckNetbootChain(inv, g, entry); err != nil {
+		if err := method.CheckNetbootChain(inv, g, entry); err != nil {
 			return []fault{{object, name, err.Error(), fmt.Sprint(owner, " netboot ", selected), invalid, nil}}
 		}
 		return nil

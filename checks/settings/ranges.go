@@ -1,4 +1,4 @@
-package faults
+package settings
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // ofRanges returns the names that a command introduces, and that are ranges in xCAT. The status does not list such names, because
@@ -18,7 +19,7 @@ func ofRanges(c inventory.Command, before *inventory.Inventory) (warnings []stri
 		if hint == "" || before.Named(object, name) != nil {
 			return
 		}
-		isCertain := inventory.RangeHint(name) != "" && name[0] > '9'
+		isCertain := hostlist.RangeHint(name) != "" && name[0] > '9'
 		if object == "node" && !exported && isCertain && err == nil {
 			err = inventory.Errorf(inventory.KindInvalid, object, name, "%s for several nodes, or choose another name for one node", hint)
 		}
@@ -38,7 +39,7 @@ func ofRanges(c inventory.Command, before *inventory.Inventory) (warnings []stri
 }
 
 // rangeHint returns the hostlist for a name that is probably meant as a range, or "".
-func rangeHint(name string) string { return cmp.Or(bracketHint(name), inventory.RangeHint(name)) }
+func rangeHint(name string) string { return cmp.Or(bracketHint(name), hostlist.RangeHint(name)) }
 
 // bracketHint finds a hostlist without its brackets, such as node001-004. Shorter numbers are usually a chassis and a slot.
 func bracketHint(name string) string {

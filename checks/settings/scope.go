@@ -1,4 +1,4 @@
-package faults
+package settings
 
 import (
 	"iter"
@@ -42,7 +42,7 @@ func scopeOf(inv, before, after *inventory.Inventory) scope {
 	s.files = differ("file", "cluster", "network", "group")
 	s.addresses = s.groups || differ("head")
 	s.accounts = s.files || differ("account", "osimage")
-	s.sameFiles = !s.files && !render.MayDiffer(before, after)
+	s.sameFiles = !s.files && !templates.MayDiffer(before, after)
 	ids, few := after.NodesChangedSince(before)
 	if !few {
 		s.zones = true

@@ -1,4 +1,4 @@
-package faults
+package settings
 
 import (
 	"crypto/sha256"
@@ -26,9 +26,9 @@ func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
 	}
 	nodes := s.rendering(inv)
 	if !s.files { // a changed node can break the list in a file that it does not get
-		nodes = slices.Values(slices.AppendSeq(render.ListReaders(inv), nodes))
+		nodes = slices.Values(slices.AppendSeq(templates.ListReaders(inv), nodes))
 	}
-	found, left := render.Check(inv, files, nodes)
+	found, left := templates.Check(inv, files, nodes)
 	if left.Nodes > 0 {
 		text := fmt.Sprintf("%d of the nodes were not checked, because the templates take too long (%.200s), so a template can still fail for them: `luna file show %s --node %s` checks one node",
 			left.Nodes, strings.Join(left.Files, ", "), left.Files[0], left.Example)
@@ -37,7 +37,7 @@ func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
 	for _, f := range found {
 		// The key has the content, so a second wrong template cannot replace the first.
 		one := fault{"file", f.File.Name, f.Err.Error(), fmt.Sprintf("file %d %x", f.File.ID, sha256.Sum256([]byte(f.File.Content))), entered, nil}
-		if errors.Is(f.Err, render.ErrTooMuch) {
+		if errors.Is(f.Err, templates.ErrTooMuch) {
 			one.severity = oversize
 		}
 		if f.Malformed {

@@ -1,4 +1,4 @@
-package faults
+package settings
 
 import (
 	"slices"
@@ -39,7 +39,7 @@ func (c *Cache) Status(inv *inventory.Inventory) (problems []finding.Warning, ad
 func (c *Cache) Release(inv *inventory.Inventory) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.seen != nil && render.ManyNodesDiffer(c.seen, inv) {
+	if c.seen != nil && templates.ManyNodesDiffer(c.seen, inv) {
 		c.seen = nil
 		clear(c.revisions[:])
 	}
@@ -63,7 +63,7 @@ func (c *Cache) update(inv *inventory.Inventory) {
 
 // updateFiles renders only what a change can have reached, because these rules take most of the time.
 func (c *Cache) updateFiles(inv *inventory.Inventory) {
-	reach := render.ReachOf(c.seen, inv)
+	reach := templates.ReachOf(c.seen, inv)
 	if reach.IsEmpty() {
 		return
 	}

@@ -1,4 +1,4 @@
-package faults
+package settings
 
 import (
 	"fmt"
@@ -91,7 +91,7 @@ func (t target) image() *inventory.OSImage {
 	return image
 }
 
-func (t target) refusal() error { return bootpath.Refusal(t.inv, t.group, t.node, t.version) }
+func (t target) refusal() error { return method.Refusal(t.inv, t.group, t.node, t.version) }
 
 func (t target) cannotBoot(reason string) []fault {
 	text := "cannot boot: " + reason
@@ -112,18 +112,18 @@ func ofFirmware(t target) []fault {
 	if t.refusal() != nil {
 		return nil
 	}
-	return plain(advice, bootpath.UnsupportedFirmware(t.group, t.image(), t.version))
+	return plain(advice, method.UnsupportedFirmware(t.group, t.image(), t.version))
 }
 
 func ofCompressed(t target) []fault {
-	return plain(advice, bootpath.NotCompressed(t.inv, t.group, t.node, t.version)...)
+	return plain(advice, method.NotCompressed(t.inv, t.group, t.node, t.version)...)
 }
 
 func ofSecureBoot(t target) []fault {
 	if t.group.Chain() == "" {
 		return nil
 	}
-	return plain(advice, bootpath.SecureBootFaults(t.group.Chain(), t.image().Name, t.version.SecureBoot)...)
+	return plain(advice, method.SecureBootFaults(t.group.Chain(), t.image().Name, t.version.SecureBoot)...)
 }
 
 // OfVersion returns the warnings for a pack: the faults that the groups of an osimage have with a new version. The pack itself

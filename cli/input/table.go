@@ -21,6 +21,7 @@ import (
 	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // TableOptions control how a table of nodes is read.
@@ -111,7 +112,7 @@ func (t *tableReader) notes() (notes []string) {
 		notes = append(notes, "skipped lines: "+strings.Join(t.skipped[:min(len(t.skipped), 20)], ", ")+strings.Repeat(", ...", min(1, len(t.skipped)/21)))
 	}
 	if len(t.bare) > 0 && len(t.bare) < len(t.nodes) {
-		notes = append(notes, fmt.Sprintf("rows with only a name are nodes, too: %.200s. Begin a heading with #", inventory.CompressHostlist(t.bare)))
+		notes = append(notes, fmt.Sprintf("rows with only a name are nodes, too: %.200s. Begin a heading with #", hostlist.Compress(t.bare)))
 	}
 	if len(t.numeric) > 0 {
 		notes = append(notes, t.numericNote())
@@ -197,8 +198,8 @@ func (t *tableReader) add(r row, group string) error {
 			return err
 		}
 	}
-	if len(t.nodes) == inventory.MaxHostlist {
-		return BadFile("%s:%d: the table has more than %d nodes", t.name, r.line, inventory.MaxHostlist)
+	if len(t.nodes) == hostlist.MaxNames {
+		return BadFile("%s:%d: the table has more than %d nodes", t.name, r.line, hostlist.MaxNames)
 	}
 	t.Lines["nodes/"+name], t.nodes[name] = r.line, node
 	for _, a := range node.Value.Interfaces {

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/clustervision/luna/internal/lazyregexp"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // The columns of the factory login of a BMC. No message may quote their values.
@@ -81,5 +81,5 @@ func (t *tableReader) numericNote() string {
 		lines[i] = fmt.Sprint(line)
 	}
 	return fmt.Sprintf("the passwords in these lines are numbers, from which a spreadsheet removes leading zeros: %.200s. Compare them with the labels, or import the workbook",
-		strings.Trim(inventory.CompressHostlist(lines), "[]"))
+		strings.Trim(hostlist.Compress(lines), "[]"))
 }

@@ -1,4 +1,4 @@
-package peer
+package migrate
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // converter makes a document from a site.
@@ -33,7 +34,7 @@ type converter struct {
 }
 
 func newConverter(s *site, o Options) *converter {
-	slices.SortFunc(s.nodes, func(a, b *node) int { return inventory.Natural(a.name, b.name) })
+	slices.SortFunc(s.nodes, func(a, b *node) int { return hostlist.Natural(a.name, b.name) })
 	c := &converter{
 		site: s, Options: o, lines: map[string]int{}, taken: map[netip.Addr]value{}, bootNetworks: map[string]int{},
 		usedGroups: map[string]bool{}, usedSetups: map[string]bool{},

@@ -1,4 +1,4 @@
-package peer
+package migrate
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package peer
+package migrate
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/plan/kernopts"
 )
 
@@ -203,7 +204,7 @@ func (b *ledger) losses(file string) (all []Loss) {
 	b.dropUnused()
 	for key, l := range b.dropped {
 		slices.Sort(l.objects)
-		names := inventory.CompressHostlist(slices.Compact(l.objects))
+		names := hostlist.Compress(slices.Compact(l.objects))
 		if len(names) > 100 && key.field != moveKey {
 			names = fmt.Sprintf("%.60s and more", names)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
@@ -144,7 +145,7 @@ func (n *node) tryAgain() bool {
 
 // await waits until other rollouts have ended the turn of one of the nodes. Without nodes, await only pauses.
 func (r *rollout) await(ctx context.Context, busy []string) error {
-	nodes := inventory.CompressHostlist(busy)
+	nodes := hostlist.Compress(busy)
 	if nodes != "" && nodes != r.waitsFor {
 		r.waitsFor = nodes
 		r.progress("waiting for another command, which redeploys " + nodes)

@@ -35,7 +35,7 @@ func (r *rollout) readFailures(ctx context.Context, failed []*node) {
 	if failed == nil {
 		return
 	}
-	all, _ := r.cluster.Deployments(ctx, hostlist(failed), false, r.aim)
+	all, _ := r.cluster.Deployments(ctx, hostlistOf(failed), false, r.aim)
 	for _, d := range all {
 		if n := r.byName[d.State.Name]; n != nil && d.Standing != nil {
 			n.afterwards = *d.Standing
@@ -119,7 +119,7 @@ func (r *rollout) rollback(blamed []*node) (commands []string) {
 	if touched == nil {
 		return commands
 	}
-	again := "luna node redeploy " + hostlist(touched)
+	again := "luna node redeploy " + hostlistOf(touched)
 	if r.Kexec {
 		again += " --kexec"
 	}
@@ -127,7 +127,7 @@ func (r *rollout) rollback(blamed []*node) (commands []string) {
 		again += " --promoted"
 	}
 	if stateful := only(touched, func(n *node) bool { return n.isInstalled }); stateful != nil {
-		commands = append(commands, "luna node reinstall "+hostlist(stateful))
+		commands = append(commands, "luna node reinstall "+hostlistOf(stateful))
 	}
 	return append(commands, again)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
@@ -33,7 +34,7 @@ func (r *rollout) takeAim(ctx context.Context, all []api.Deployment) (_ []api.De
 		r.announce("staying on the promoted version: version %s is a draft for group %s", unpromoted)
 		return all, nil
 	}
-	if all, err = r.read(ctx, hostlist(r.nodes)); err == nil {
+	if all, err = r.read(ctx, hostlistOf(r.nodes)); err == nil {
 		r.announce("trying version %s, which is a draft: a healthy canary promotes it for group %s", groupsBy(all, draftOf))
 	}
 	return all, err
@@ -64,7 +65,7 @@ func groupsBy(all []api.Deployment, version func(*canary.Standing) string) map[s
 	}
 	lists := map[string]string{}
 	for id, names := range groups {
-		lists[id] = inventory.CompressHostlist(names)
+		lists[id] = hostlist.Compress(names)
 	}
 	return lists
 }
@@ -100,7 +101,7 @@ func (r *rollout) conclude(ctx context.Context) (stopped string) {
 	if r.DryRun || r.samples == nil {
 		return ""
 	}
-	all, err := r.read(ctx, inventory.CompressHostlist(r.samples))
+	all, err := r.read(ctx, hostlist.Compress(r.samples))
 	if err != nil {
 		return "" // the nodes have their results, and one of them may have been deleted since
 	}

@@ -44,21 +44,21 @@ func (t *turn) await(ctx context.Context, before time.Time) error {
 	last := begin
 	for now := begin; err == nil; now, err = t.observe(ctx) {
 		isLate := t.Timeout > 0 && now-begin >= t.Timeout
-		phase, reason := nodestate.PhaseOf(t.node.State, before, t.node.LocalBoot)
-		if entry := t.node.State.Netboot; entry != "" && phase != nodestate.NoBoot { // selected during the turn
+		phase, reason := state.PhaseOf(t.node.State, before, t.node.LocalBoot)
+		if entry := t.node.State.Netboot; entry != "" && phase != state.NoBoot { // selected during the turn
 			return &failure{kind: declined, reason: bootsEntry + entry}
 		}
 		// A kernel that starts no installer gets a third of the timeout. Other stalled stages may only be slow.
-		lacksInstaller := phase == nodestate.NoInstaller && t.Timeout > 0 && now-begin >= t.Timeout/3
-		if phase == nodestate.Troubled || lacksInstaller {
+		lacksInstaller := phase == state.NoInstaller && t.Timeout > 0 && now-begin >= t.Timeout/3
+		if phase == state.Troubled || lacksInstaller {
 			trouble += now - last
 		}
 		last = now
 		f := &failure{kind: unhealthy, reason: reason}
-		if phase == nodestate.NoBoot && t.Method != ByKexec {
+		if phase == state.NoBoot && t.Method != ByKexec {
 			f.kind = noBoot
 		}
-		if phase == nodestate.Installed {
+		if phase == state.Installed {
 			f = t.watch(ctx, &w, now, isLate)
 		}
 		switch {
@@ -122,7 +122,7 @@ func (t *turn) repeatTest(ctx context.Context) *failure {
 		if err != nil || t.node.State.Wanted != wanted || isLate {
 			break
 		}
-		if nodestate.MayRun(t.node.State) {
+		if state.MayRun(t.node.State) {
 			t.lack = t.watch(ctx, &w, now, false)
 		}
 	}

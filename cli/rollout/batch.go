@@ -29,7 +29,7 @@ const (
 
 // observation is the state of a node at a time.
 type observation struct {
-	nodestate.NodeState
+	state.NodeState
 	// at is the time since the start of the batch, without the outages of the heads. So an outage makes no node late.
 	at time.Duration
 }
@@ -62,7 +62,7 @@ func (r *rollout) run(ctx context.Context, nodes []*node) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	b := &batch{rollout: r, title: titleOf(nodes[0]), open: map[*node]chan observation{}, polled: time.Now(), renewed: time.Now(), held: time.Now()}
-	r.progress(b.title + ": " + hostlist(nodes))
+	r.progress(b.title + ": " + hostlistOf(nodes))
 	b.announceShutdowns(nodes)
 	events := make(chan event)
 	for _, n := range nodes {
@@ -142,8 +142,8 @@ func (b *batch) handle(e event) {
 // poll gives the turns the states of their nodes, and gives the heads the new results.
 func (b *batch) poll(ctx context.Context) error {
 	open := slices.Collect(maps.Keys(b.open))
-	states, err := patiently(ctx, b.noHead, func() ([]nodestate.NodeState, error) {
-		states, err := b.cluster.States(ctx, hostlist(open))
+	states, err := patiently(ctx, b.noHead, func() ([]state.NodeState, error) {
+		states, err := b.cluster.States(ctx, hostlistOf(open))
 		if err == nil {
 			b.clock += time.Since(b.polled)
 		}
@@ -214,13 +214,13 @@ func replace(c chan observation, o observation) {
 }
 
 // stages counts the nodes in each stage.
-func stages(states []nodestate.NodeState) string {
+func stages(states []state.NodeState) string {
 	counts := map[string]int{}
 	for _, s := range states {
 		switch s.State {
-		case nodestate.Booting:
+		case state.Booting:
 			counts[cmp.Or(s.Stage, "in the firmware")]++
-		case nodestate.Booted:
+		case state.Booted:
 			counts["installed"]++
 		default:
 			counts[s.State]++

@@ -74,7 +74,7 @@ func asOverruled(d api.Deployment) api.Deployment {
 const bootsEntry = "the node boots netboot entry "
 
 // decide returns Pending for a node that needs a turn. The first rule that applies decides.
-func (r *rollout) decide(n *node) (state, reason string) {
+func (r *rollout) decide(n *node) (nodeState, reason string) {
 	d := n.api
 	history := d.Standing.State()
 	hasWanted := d.Wanted != "" && d.Wanted == cmp.Or(d.State.Version, d.Standing.Restored)
@@ -95,21 +95,21 @@ func (r *rollout) decide(n *node) (state, reason string) {
 		return Skipped, "the node has got the newer version " + d.Standing.Newer + " meanwhile"
 	case r.Force:
 		return Pending, ""
-	case d.State.State == nodestate.Off:
+	case d.State.State == state.Off:
 		return Skipped, "the node is off"
-	case d.State.State == nodestate.New:
+	case d.State.State == state.New:
 		return Skipped, "the node has never booted"
 	case n.mustRestart, history == canary.Restarting, history == canary.Unverified, isReinstalled(d):
 		return Pending, ""
 	case d.LocalBoot:
 		return n.decideLocal()
-	case hasWanted && d.State.State == nodestate.Down && !history.MayBeBroken():
+	case hasWanted && d.State.State == state.Down && !history.MayBeBroken():
 		return Skipped, "the node has its target version, but is down"
 	case d.Standing.Withheld != "": // the heads answer with the failed canary, or let the node go back to the last good version
 		return Pending, ""
 	case r.needsSettings(d), needsPromotion(d):
 		return Pending, ""
-	case hasWanted && d.Standing.Restored != "" && d.State.State != nodestate.Booting:
+	case hasWanted && d.Standing.Restored != "" && d.State.State != state.Booting:
 		return Missed, "Luna does not know what the node runs since the restore of a backup: --settings restarts it"
 	case n.isCurrent():
 		return Current, ""
@@ -143,15 +143,15 @@ func needsPromotion(d api.Deployment) bool {
 
 // isCurrent reports whether a node runs its wanted version. An answer of the SSH server replaces the answer to pings.
 func (n *node) isCurrent() bool {
-	return nodestate.IsCurrent(n.api.State, n.api.Wanted, n.access.hasSSH()) && !isReinstalled(n.api)
+	return state.IsCurrent(n.api.State, n.api.Wanted, n.access.hasSSH()) && !isReinstalled(n.api)
 }
 
 // needsSettings reports whether --settings restarts a node. A sync is enough for other files, unless the node has failed with them.
 func (o Options) needsSettings(d api.Deployment) bool {
-	switch nodeconfig.Need(d.Standing.Settings) {
-	case nodeconfig.Restart, nodeconfig.Unknown:
+	switch outdated.Need(d.Standing.Settings) {
+	case outdated.Restart, outdated.Unknown:
 		return o.Settings && !d.LocalBoot
-	case nodeconfig.Sync:
+	case outdated.Sync:
 		return o.Settings && !d.LocalBoot && d.Standing.Failure != ""
 	default:
 		return false
@@ -161,11 +161,11 @@ func (o Options) needsSettings(d api.Deployment) bool {
 // actionOf returns how the turn of a node begins. A restart must not interrupt an installation, or the start of the wanted version.
 func (r *rollout) actionOf(n *node) action {
 	d := n.api
-	isStarting := d.State.State == nodestate.Booted && d.State.Version == d.Wanted && d.Standing.Failure == ""
+	isStarting := d.State.State == state.Booted && d.State.Version == d.Wanted && d.Standing.Failure == ""
 	switch {
 	case n.mustRestart:
 		return restart
-	case d.State.State == nodestate.Booting:
+	case d.State.State == state.Booting:
 		return wait
 	case r.Force, isReinstalled(d), r.needsSettings(d), needsPromotion(d) && d.Standing.State() != canary.Unverified:
 		return restart
@@ -206,7 +206,7 @@ func (r *rollout) planTest(ctx context.Context, n *node, peers *peers) {
 
 // neededHealth returns what a current node must have. If the node and its peers are all silent, or all refuse keys that are new
 // to them, then this machine probably lacks a route or a key.
-func (n *node) neededHealth(ctx context.Context, peers *peers) nodestate.Health {
+func (n *node) neededHealth(ctx context.Context, peers *peers) state.Health {
 	s := n.api.Standing
 	health := s.Health
 	if !n.access.hasLogin {
@@ -235,7 +235,7 @@ func (n *node) rank() int {
 		return 0
 	case n.api.Standing.Failure != "", n.wasOverruled:
 		return 4
-	case !nodestate.MayRun(s), s.Incomplete != "", n.access.survey.Missing != nil:
+	case !state.MayRun(s), s.Incomplete != "", n.access.survey.Missing != nil:
 		return 3
 	case s.Version == n.api.Wanted:
 		return 1
@@ -252,14 +252,14 @@ func (n *node) qualify() {
 		n.Notes = append(n.Notes, "the version counts as failed until this canary has restarted and is healthy: add --force")
 	}
 	const lacks = "the node has its target version, but older "
-	switch nodeconfig.Need(n.api.Standing.Settings) {
-	case nodeconfig.Restart:
+	switch outdated.Need(n.api.Standing.Settings) {
+	case outdated.Restart:
 		n.State, n.Reason = Skipped, lacks+"settings: --settings restarts it"
-	case nodeconfig.Reinstall:
+	case outdated.Reinstall:
 		n.State, n.Reason = Skipped, lacks+"settings on its disk: luna node reinstall replaces them"
-	case nodeconfig.Sync:
+	case outdated.Sync:
 		n.State, n.Reason = Skipped, lacks+"files or accounts: luna node sync is enough"
-	case nodeconfig.Unknown, nodeconfig.Unchecked:
+	case outdated.Unknown, outdated.Unchecked:
 		n.Notes = append(n.Notes, "Luna does not know whether the node has its present settings")
 	default:
 	}

@@ -80,9 +80,9 @@ func (s *stoppable) Deployments(ctx context.Context, nodes string, kexec bool, a
 	return all, err
 }
 
-func (s *stoppable) LogIn(ctx context.Context, d api.Deployment) (nodesync.Survey, error) {
+func (s *stoppable) LogIn(ctx context.Context, d api.Deployment) (filesync.Survey, error) {
 	if s.noKey {
-		return nodesync.Survey{}, errors.New("no SSH key")
+		return filesync.Survey{}, errors.New("no SSH key")
 	}
 	return s.process.LogIn(ctx, d)
 }
@@ -94,7 +94,7 @@ func (s *stoppable) Reboot(ctx context.Context, d api.Deployment) error {
 	s.order(d.State.Name, "reboot")
 	s.locked(func() {
 		h := s.host(d.State.Name)
-		s.recordRestart(h, nodestate.Restart{At: time.Now(), Reported: &d.State.Reported})
+		s.recordRestart(h, state.Restart{At: time.Now(), Reported: &d.State.Reported})
 		s.beginShutdown(h, func() { s.beginSelfTest(h) })
 	})
 	return nil
@@ -115,7 +115,7 @@ func (s *stoppable) Shutdown(ctx context.Context, node string, limit time.Durati
 		return "on", errors.New("not supported")
 	}
 	s.order(node, "button")
-	state := make(chan string, 1)
+	nodeState := make(chan string, 1)
 	s.locked(func() {
 		if s.ignoresButton {
 			return
@@ -123,15 +123,15 @@ func (s *stoppable) Shutdown(ctx context.Context, node string, limit time.Durati
 		h := s.host(node)
 		s.beginShutdown(h, func() {
 			n, _ := s.machine.View().Node(node)
-			s.do(inventory.RecordStatus{Statuses: nodestate.SwitchOff(n, time.Now())})
+			s.do(inventory.RecordStatus{Statuses: state.SwitchOff(n, time.Now())})
 			h.isOff = true
 			if s.headFails {
-				state <- "off"
+				nodeState <- "off"
 				return
 			}
-			s.recordRestart(h, nodestate.Restart{At: time.Now()})
+			s.recordRestart(h, state.Restart{At: time.Now()})
 			s.beginSelfTest(h)
-			state <- "on"
+			nodeState <- "on"
 		})
 	})
 	select {
@@ -139,7 +139,7 @@ func (s *stoppable) Shutdown(ctx context.Context, node string, limit time.Durati
 		return "", ctx.Err()
 	case <-time.After(limit):
 		return "on", errors.New("the machine is still on")
-	case result := <-state:
+	case result := <-nodeState:
 		return result, nil
 	}
 }

@@ -18,15 +18,15 @@ const testCheck = "check"
 // examination is the result of the tests of an installed node.
 type examination struct {
 	hasSSH, hasLogin bool
-	survey           nodesync.Survey
+	survey           filesync.Survey
 	lack             *failure // nil: the node is healthy
 }
 
 // examine tests an installed node, in this order: its reports, its SSH server, the login, its interfaces, --check and the workload manager.
-func (o Options) examine(ctx context.Context, c Cluster, d api.Deployment, health nodestate.Health) (e examination) {
+func (o Options) examine(ctx context.Context, c Cluster, d api.Deployment, health state.Health) (e examination) {
 	reach := c.Reach(ctx, d)
-	e.hasSSH = reach == nodesync.Answers
-	health.Login = health.Login || (reach != nodesync.Silent && hasAdmitted(c, d))
+	e.hasSSH = reach == filesync.Answers
+	health.Login = health.Login || (reach != filesync.Silent && hasAdmitted(c, d))
 	health.SSH = health.SSH || health.Login || o.Check != ""
 	if reason, isFinal := health.Lack(d.State, e.hasSSH); reason != "" {
 		e.lack = &failure{kind: kindOf(isFinal), reason: reason}
@@ -59,7 +59,7 @@ func (o Options) examine(ctx context.Context, c Cluster, d api.Deployment, healt
 }
 
 // lackOfInterface fails a node that has lost an interface. No failure is final, because some drivers load late.
-func lackOfInterface(s nodesync.Survey, health nodestate.Health) *failure {
+func lackOfInterface(s filesync.Survey, health state.Health) *failure {
 	for _, name := range s.Absent {
 		if slices.Contains(health.Interfaces, name) {
 			return &failure{kind: unhealthy, reason: "installed, but since the restart, " + problem.OfCard(name, s.Cards).Text}
@@ -119,7 +119,7 @@ func (t *turn) goodPeer(ctx context.Context, failedTest string) string {
 			return false
 		}
 		all, err := t.cluster.Deployments(ctx, p.Name, false, t.aim)
-		if err != nil || len(all) != 1 || all[0].State.Version != t.To || !nodestate.MayRun(all[0].State) {
+		if err != nil || len(all) != 1 || all[0].State.Version != t.To || !state.MayRun(all[0].State) {
 			return false
 		}
 		return o.examine(ctx, t.cluster, all[0], t.health).lack == nil

@@ -16,20 +16,20 @@ import (
 
 // access is the result of a connection to the SSH server of a node. It is valid until the state of the node changes.
 type access struct {
-	reach    nodesync.Reach
+	reach    filesync.Reach
 	hasLogin bool
-	survey   nodesync.Survey
+	survey   filesync.Survey
 	stranger error // the login has reached another machine
 
 	state    string
 	reported time.Time
 }
 
-func (a access) hasSSH() bool { return a.reach == nodesync.Answers }
+func (a access) hasSSH() bool { return a.reach == filesync.Answers }
 
 // hasLostSSH reports whether a node refuses the connection, although it had an SSH server. A refusal shows that the route works.
 func (n *node) hasLostSSH() bool {
-	return n.access.reach == nodesync.Refuses && n.api.Standing.Health.SSH
+	return n.access.reach == filesync.Refuses && n.api.Standing.Health.SSH
 }
 
 // hasAdmitted reports whether a rollout has logged in to a node with the keys of this one.
@@ -43,13 +43,13 @@ func (r *rollout) probe(ctx context.Context, nodes []*node) {
 	for _, n := range nodes {
 		s := n.api.State
 		isKnown := n.access.state == s.State && n.access.reported.Equal(s.Reported)
-		if isKnown && n.access.reach != nodesync.Refuses { // the server may have started since
+		if isKnown && n.access.reach != filesync.Refuses { // the server may have started since
 			continue
 		}
 		n.access = access{state: s.State, reported: s.Reported}
 		switch {
-		case s.State == nodestate.Off, nodestate.NeedsHead(s):
-		case s.State != nodestate.New:
+		case s.State == state.Off, state.NeedsHead(s):
+		case s.State != state.New:
 			all.Go(func() { n.access = r.tryAccess(ctx, n) })
 		case r.Force: // a node is also new after a change of its MAC address, while the earlier machine may run
 			all.Go(func() { n.access.stranger = r.tryAccess(ctx, n).stranger })
@@ -68,7 +68,7 @@ func (r *rollout) tryAccess(ctx context.Context, n *node) access {
 	survey, err := r.cluster.LogIn(ctx, n.api)
 	a.survey = survey
 	a.hasLogin = err == nil
-	if errors.Is(err, nodesync.ErrOtherMachine) {
+	if errors.Is(err, filesync.ErrOtherMachine) {
 		a.stranger = err
 	}
 	return a
@@ -86,8 +86,8 @@ func (r *rollout) newPeers() *peers { return &peers{r.cluster, map[string]bool{}
 // answer reports whether the SSH server of one of the peers answers.
 func (p *peers) answer(ctx context.Context, list []canary.GroupPeer) bool {
 	return anyPeer(list, p.answers, func(peer canary.GroupPeer) bool {
-		d := api.Deployment{State: nodestate.NodeState{Name: peer.Name}, Address: peer.Address}
-		return p.cluster.Reach(ctx, d) == nodesync.Answers
+		d := api.Deployment{State: state.NodeState{Name: peer.Name}, Address: peer.Address}
+		return p.cluster.Reach(ctx, d) == filesync.Answers
 	})
 }
 

@@ -351,7 +351,7 @@ var stories = map[string]func(w *world){
 		w.pack("")
 		w.expect("*", with(""), "n1 reset", n1Fails)
 		w.expect("n2", with(""), "", n1Stops)
-		time.Sleep(nodestate.SelfTestTime)
+		time.Sleep(state.SelfTestTime)
 		w.expectCanaries("n[2-3]", with(""), "n2")
 	},
 	"a machine that the version has killed keeps its place": func(w *world) {
@@ -477,15 +477,15 @@ var stories = map[string]func(w *world){
 		n, _ := w.machine.View().Node(h.name)
 		for _, delay := range []time.Duration{0, 5 * time.Second, 10 * time.Second, time.Minute} {
 			for method, kexec := range map[string]string{ByKexec: w.versions[0], ByReboot: ""} {
-				before := nodestate.StatusOf(w.machine.View(), n)
+				before := state.StatusOf(w.machine.View(), n)
 				w.locked(func() { w.boot(h, method) })
 				time.Sleep(delay)
-				w.locked(func() { w.recordRestart(h, nodestate.Restart{At: time.Now(), Reported: &before.Time, Kexec: kexec}) })
+				w.locked(func() { w.recordRestart(h, state.Restart{At: time.Now(), Reported: &before.Time, Kexec: kexec}) })
 				time.Sleep(time.Minute)
-				s := nodestate.StatusOf(w.machine.View(), n)
-				state := nodestate.NewReview(w.machine.View(), time.Now(), nil).State(n)
-				if len(s.Boots) != len(before.Boots)+1 || !s.Boots[len(s.Boots)-1].Ordered || state.State != nodestate.Up {
-					w.t.Errorf("%s, record after %v: %s with %+v", method, delay, state.State, s.Boots)
+				s := state.StatusOf(w.machine.View(), n)
+				nodeState := state.NewReview(w.machine.View(), time.Now(), nil).State(n)
+				if len(s.Boots) != len(before.Boots)+1 || !s.Boots[len(s.Boots)-1].Ordered || nodeState.State != state.Up {
+					w.t.Errorf("%s, record after %v: %s with %+v", method, delay, nodeState.State, s.Boots)
 				}
 			}
 		}

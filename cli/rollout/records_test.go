@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
 )
@@ -44,8 +45,8 @@ func withOwnRecords(c Cluster, selected []api.Deployment) *ownRecords {
 	for i, d := range selected {
 		s := d.State
 		o.facts[s.Name] = canary.Facts{ID: inventory.ID(i + 1), State: s}
-		if nodestate.MayRun(s) && o.peers[d.Wanted].Needs(s.Version) {
-			peer := canary.GroupPeer{Name: s.Name, Address: d.Address, Version: s.Version, Problems: nodestate.SetupProblems(s)}
+		if state.MayRun(s) && o.peers[d.Wanted].Needs(s.Version) {
+			peer := canary.GroupPeer{Name: s.Name, Address: d.Address, Version: s.Version, Problems: state.SetupProblems(s)}
 			o.peers[d.Wanted] = append(o.peers[d.Wanted], peer)
 		}
 	}
@@ -62,13 +63,13 @@ func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool, 
 		s := d.State
 		f := canary.Facts{
 			ID: o.facts[s.Name].ID, State: s, Wanted: inventory.System{Version: d.Wanted}, Local: d.LocalBoot,
-			Exact: !s.Outdated || nodestate.IsInFirmware(s),
+			Exact: !s.Outdated || state.IsInFirmware(s),
 		}
 		o.facts[s.Name] = f
 		all[i].Standing = o.ledger.Standing(f, o.peers[d.Wanted])
 		all[i].Standing.Format = inventory.FormatVersion
 		runsWanted := s.Version == d.Wanted && s.Up
-		mayBeCanary := s.State == nodestate.Booting || nodestate.IsTrying(s, d.Wanted) || runsWanted // of an earlier command
+		mayBeCanary := s.State == state.Booting || state.IsTrying(s, d.Wanted) || runsWanted // of an earlier command
 		if !all[i].Standing.Known {
 			all[i].Standing.Damaged = mayBeCanary
 		}
@@ -85,7 +86,7 @@ func (o *ownRecords) Turns(ctx context.Context, r canary.TurnRequest) (canary.Tu
 		}
 	}
 	if ended != nil {
-		if _, err := o.Deployments(ctx, inventory.CompressHostlist(ended), false, inventory.Aim{}); err != nil {
+		if _, err := o.Deployments(ctx, hostlist.Compress(ended), false, inventory.Aim{}); err != nil {
 			return canary.Turns{}, err
 		}
 	}

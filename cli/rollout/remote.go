@@ -28,7 +28,7 @@ type Remote struct {
 	// Patient is a client for the requests that take long: BMCs and downloads.
 	Patient *api.Client
 	// Login returns the SSH keys. A rollout through BMCs needs none, but then cannot notice that a change locks root out.
-	Login func() (*nodesync.Login, error)
+	Login func() (*filesync.Login, error)
 	Port  int
 	// Warn receives problems that do not change the result of a node. Calls are concurrent.
 	Warn func(node string, err error)
@@ -41,7 +41,7 @@ type Remote struct {
 
 // slot limits the concurrent connections to nodes and BMCs. The result releases the slot.
 func (r *Remote) slot() func() {
-	r.once.Do(func() { r.slots = make(chan struct{}, nodesync.DefaultParallel) })
+	r.once.Do(func() { r.slots = make(chan struct{}, filesync.DefaultParallel) })
 	r.slots <- struct{}{}
 	return func() { <-r.slots }
 }
@@ -63,8 +63,8 @@ func (r *Remote) Deployments(ctx context.Context, nodes string, kexec bool, aim 
 }
 
 // States implements Cluster.
-func (r *Remote) States(ctx context.Context, nodes string) ([]nodestate.NodeState, error) {
-	return fresh(*r.Head, func(c *api.Client) ([]nodestate.NodeState, error) { return c.States(ctx, nodes) })
+func (r *Remote) States(ctx context.Context, nodes string) ([]state.NodeState, error) {
+	return fresh(*r.Head, func(c *api.Client) ([]state.NodeState, error) { return c.States(ctx, nodes) })
 }
 
 // Turns implements Cluster. The request gets two seconds after an interruption, because the rollout has to give granted turns back.
@@ -111,29 +111,29 @@ func (r *Remote) power(ctx context.Context, node string, request api.PowerReques
 }
 
 // Reach implements Cluster.
-func (r *Remote) Reach(ctx context.Context, d api.Deployment) nodesync.Reach {
+func (r *Remote) Reach(ctx context.Context, d api.Deployment) filesync.Reach {
 	if !d.Address.IsValid() {
-		return nodesync.Silent
+		return filesync.Silent
 	}
 	defer r.slot()()
-	return nodesync.Knock(ctx, netip.AddrPortFrom(setupOf(d).Address, uint16(r.Port)))
+	return filesync.Knock(ctx, netip.AddrPortFrom(setupOf(d).Address, uint16(r.Port)))
 }
 
 // LogIn implements Cluster. It also tells the heads about missing cards, so that other administrators see them.
-func (r *Remote) LogIn(ctx context.Context, d api.Deployment) (nodesync.Survey, error) {
+func (r *Remote) LogIn(ctx context.Context, d api.Deployment) (filesync.Survey, error) {
 	defer r.slot()()
 	login, err := r.Login()
 	if err != nil {
-		return nodesync.Survey{}, err
+		return filesync.Survey{}, err
 	}
 	survey, err := login.Try(ctx, setupOf(d), r.Port)
-	if errors.Is(err, nodesync.ErrKeysRefused) { // its advice is for a sync
+	if errors.Is(err, filesync.ErrKeysRefused) { // its advice is for a sync
 		return survey, errors.New("the node refuses your SSH keys. Check PermitRootLogin of its sshd, and the keys of root")
 	}
 	if survey.IsFinal() && !r.Head.DryRun {
 		ctx, cancel := context.WithTimeout(ctx, recordTimeout)
 		defer cancel()
-		_ = r.Head.RecordSurveys(ctx, []nodesync.Survey{survey}) // the next login tries again
+		_ = r.Head.RecordSurveys(ctx, []filesync.Survey{survey}) // the next login tries again
 	}
 	return survey, err
 }
@@ -147,14 +147,14 @@ func (r *Remote) Keys() string {
 	return login.Digest()
 }
 
-func setupOf(d api.Deployment) nodesync.NodeSetup {
-	n := nodesync.NodeSetup{Name: d.State.Name, Hostname: d.Hostname, Address: cmp.Or(d.OldAddress, d.Address), MACs: d.MACs, HostKeys: d.HostKeys, ImageKeys: d.ImageKeys}
+func setupOf(d api.Deployment) filesync.NodeSetup {
+	n := filesync.NodeSetup{Name: d.State.Name, Hostname: d.Hostname, Address: cmp.Or(d.OldAddress, d.Address), MACs: d.MACs, HostKeys: d.HostKeys, ImageKeys: d.ImageKeys}
 	n.Interfaces = d.Interfaces
 	return n
 }
 
 // on calls do with a login on the node.
-func (r *Remote) on(ctx context.Context, d api.Deployment, do func(*nodesync.Session) error) error {
+func (r *Remote) on(ctx context.Context, d api.Deployment, do func(*filesync.Session) error) error {
 	defer r.slot()()
 	login, err := r.Login()
 	if err != nil {
@@ -170,17 +170,17 @@ func (r *Remote) on(ctx context.Context, d api.Deployment, do func(*nodesync.Ses
 
 // Check implements Cluster.
 func (r *Remote) Check(ctx context.Context, d api.Deployment, command string) error {
-	return r.on(ctx, d, func(s *nodesync.Session) error { return s.Run(command) })
+	return r.on(ctx, d, func(s *filesync.Session) error { return s.Run(command) })
 }
 
 // Reboot implements Cluster.
 func (r *Remote) Reboot(ctx context.Context, d api.Deployment) error {
-	return r.on(ctx, d, func(s *nodesync.Session) error { return r.record(ctx, d, "", s.Reboot()) })
+	return r.on(ctx, d, func(s *filesync.Session) error { return r.record(ctx, d, "", s.Reboot()) })
 }
 
 // Kexec implements Cluster.
 func (r *Remote) Kexec(ctx context.Context, d api.Deployment) error {
-	return r.on(ctx, d, func(s *nodesync.Session) error {
+	return r.on(ctx, d, func(s *filesync.Session) error {
 		card, err := s.Card(d.MAC)
 		if err != nil {
 			return err

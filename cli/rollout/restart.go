@@ -38,7 +38,7 @@ func (t *turn) redeploy(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return noKexec
 	}
-	if errors.Is(noKexec, nodesync.ErrOtherMachine) {
+	if errors.Is(noKexec, filesync.ErrOtherMachine) {
 		return &failure{kind: declined, reason: noKexec.Error()}
 	}
 	t.note("no kexec: %v", noKexec)
@@ -68,7 +68,7 @@ func (t *turn) follow(ctx context.Context) error {
 		}
 	}
 	var before time.Time
-	if s := t.node.State; nodestate.IsInFirmware(s) && s.Stage == "" { // the last report is from the boot before
+	if s := t.node.State; state.IsInFirmware(s) && s.Stage == "" { // the last report is from the boot before
 		before = s.Reported
 	}
 	err := t.await(ctx, before)
@@ -121,7 +121,7 @@ func (t *turn) secondBoot(ctx context.Context, failed error) error {
 	if answers && !needsReset {
 		return failed
 	}
-	if t.Guard != nil && nodestate.MayRun(now.State) {
+	if t.Guard != nil && state.MayRun(now.State) {
 		return failed
 	}
 	t.node.LocalBoot = now.LocalBoot

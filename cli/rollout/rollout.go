@@ -17,6 +17,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/maintenance"
 	"github.com/clustervision/luna/node/state"
@@ -67,7 +68,7 @@ func (r Rejection) Error() string { return string(r) }
 type Cluster interface {
 	Deployments(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]api.Deployment, error)
 	// States fails if the answer may be stale.
-	States(ctx context.Context, nodes string) ([]nodestate.NodeState, error)
+	States(ctx context.Context, nodes string) ([]state.NodeState, error)
 	// Turns records results, and asks which nodes may restart.
 	Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error)
 	// Busy returns the nodes on which a rollout works.
@@ -80,9 +81,9 @@ type Cluster interface {
 	Kexec(ctx context.Context, d api.Deployment) error
 	Reboot(ctx context.Context, d api.Deployment) error
 	// Reach connects to the SSH server of the node.
-	Reach(ctx context.Context, d api.Deployment) nodesync.Reach
+	Reach(ctx context.Context, d api.Deployment) filesync.Reach
 	// LogIn logs in as root, and compares the interfaces of the node with the configured ones.
-	LogIn(ctx context.Context, d api.Deployment) (nodesync.Survey, error)
+	LogIn(ctx context.Context, d api.Deployment) (filesync.Survey, error)
 	// Keys returns a digest of the public SSH keys for LogIn, or "".
 	Keys() string
 	Check(ctx context.Context, d api.Deployment, command string) error
@@ -194,7 +195,7 @@ func (r *rollout) warnOfErasures(all []api.Deployment) {
 	}
 	delete(byData, "")
 	for _, data := range slices.Sorted(maps.Keys(byData)) {
-		r.progress("warning: the next boot of " + inventory.CompressHostlist(byData[data]) + " erases " + data)
+		r.progress("warning: the next boot of " + hostlist.Compress(byData[data]) + " erases " + data)
 	}
 }
 
@@ -220,7 +221,7 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 	if err := ctx.Err(); err != nil {
 		return "", err
 	}
-	all, err := r.read(ctx, hostlist(r.in(Pending)))
+	all, err := r.read(ctx, hostlistOf(r.in(Pending)))
 	if err != nil {
 		return "", err
 	}
@@ -300,7 +301,7 @@ func names(nodes []*node) []string {
 	return all
 }
 
-func hostlist(nodes []*node) string { return inventory.CompressHostlist(names(nodes)) }
+func hostlistOf(nodes []*node) string { return hostlist.Compress(names(nodes)) }
 
 // maxMissed is the number of missed canaries that stop a rollout. These nodes probably have a common problem, such as a wrong SSH key.
 const maxMissed = 10
@@ -315,17 +316,17 @@ func (r *rollout) review(batch []*node) string {
 		return haveFailed(canaries, "the canary", "the canaries")
 	}
 	if len(failed) > r.MaxFailures {
-		return fmt.Sprintf("%s failed, and the limit of failures is %d", hostlist(failed), r.MaxFailures)
+		return fmt.Sprintf("%s failed, and the limit of failures is %d", hostlistOf(failed), r.MaxFailures)
 	}
 	if slices.ContainsFunc(failed, func(n *node) bool { return n.afterwards.Damaged }) {
-		return hostlist(failed) + " failed, so the change itself counts as failed"
+		return hostlistOf(failed) + " failed, so the change itself counts as failed"
 	}
 	r.missed = append(r.missed, only(batch, func(n *node) bool { return n.Canary && n.State == Missed })...)
 	if only(batch, func(n *node) bool { return n.State == Redeployed }) != nil {
 		r.missed = nil
 	}
 	if len(r.missed) >= maxMissed {
-		return "the canaries " + hostlist(r.missed) + " could not be restarted"
+		return "the canaries " + hostlistOf(r.missed) + " could not be restarted"
 	}
 	return ""
 }
@@ -343,5 +344,5 @@ func (r *rollout) failedTests() []*node {
 }
 
 func haveFailed(nodes []*node, one, many string) string {
-	return plural.Form(len(nodes), one, many) + " " + hostlist(nodes) + plural.Form(len(nodes), " has failed", " have failed")
+	return plural.Form(len(nodes), one, many) + " " + hostlistOf(nodes) + plural.Form(len(nodes), " has failed", " have failed")
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
@@ -46,7 +47,7 @@ type site struct {
 func newSite(nodes int) *site {
 	s := &site{faults: map[string]string{}, begin: time.Now()}
 	for i := range nodes {
-		state := nodestate.NodeState{Name: fmt.Sprint("n", i+1), State: nodestate.Up, Up: true, Stage: plan.StageSuccess, Version: "old", Reported: s.begin.Add(-time.Hour)}
+		state := state.NodeState{Name: fmt.Sprint("n", i+1), State: state.Up, Up: true, Stage: plan.StageSuccess, Version: "old", Reported: s.begin.Add(-time.Hour)}
 		s.machines = append(s.machines, &machine{Deployment: api.Deployment{State: state, BMC: true}})
 	}
 	s.want("new")
@@ -61,20 +62,20 @@ func (s *site) want(version string) {
 	}
 }
 
-func (m *machine) state() nodestate.NodeState {
+func (m *machine) state() state.NodeState {
 	s, age := m.State, time.Since(m.booted)
 	if !m.booted.IsZero() {
-		s = nodestate.NodeState{Name: s.Name, State: nodestate.Booting, Stage: inventory.StageRequest, Reported: m.booted, Version: m.version}
+		s = state.NodeState{Name: s.Name, State: state.Booting, Stage: inventory.StageRequest, Reported: m.booted, Version: m.version}
 		switch {
 		case m.fault == "kernel" && age > 5*time.Minute:
-			s.State, s.Reason = nodestate.Stalled, "no report for 5 min"
+			s.State, s.Reason = state.Stalled, "no report for 5 min"
 		case m.fault == "script" || m.fault == "network" && age < canary.TroubleTime/2:
-			s.State, s.Stage, s.Reason = nodestate.Failed, "install.postscript", "exit status 6"
+			s.State, s.Stage, s.Reason = state.Failed, "install.postscript", "exit status 6"
 		case m.fault == "kernel" || age < installTime:
 		case m.fault == "init" || m.noPings || age < installTime+startTime:
-			s.State, s.Stage = nodestate.Booted, plan.StageSuccess
+			s.State, s.Stage = state.Booted, plan.StageSuccess
 		default:
-			s.State, s.Stage, s.Up = nodestate.Up, plan.StageSuccess, true
+			s.State, s.Stage, s.Up = state.Up, plan.StageSuccess, true
 		}
 	}
 	if s.Outdated = s.Version != m.Wanted; s.Outdated {
@@ -93,7 +94,7 @@ func (s *site) Deployments(_ context.Context, nodes string, _ bool, _ inventory.
 	if age := time.Since(s.begin); age > s.outage[0] && age < s.outage[1] {
 		return nil, inventory.Errorf(inventory.KindUnavailable, "", "", "no head")
 	}
-	names, _ := inventory.ExpandHostlist(nodes)
+	names, _ := hostlist.Expand(nodes)
 	for _, m := range s.machines {
 		if d := m.Deployment; nodes == "all" || slices.Contains(names, d.State.Name) {
 			d.State = m.state()
@@ -103,7 +104,7 @@ func (s *site) Deployments(_ context.Context, nodes string, _ bool, _ inventory.
 	return all, nil
 }
 
-func (s *site) States(ctx context.Context, nodes string) (states []nodestate.NodeState, _ error) {
+func (s *site) States(ctx context.Context, nodes string) (states []state.NodeState, _ error) {
 	all, err := s.Deployments(ctx, nodes, false, inventory.Aim{})
 	for _, d := range all {
 		states = append(states, d.State)
@@ -161,20 +162,20 @@ func (s *site) login(d api.Deployment, method string) error {
 func (s *site) Kexec(_ context.Context, d api.Deployment) error  { return s.login(d, ByKexec) }
 func (s *site) Reboot(_ context.Context, d api.Deployment) error { return s.login(d, ByReboot) }
 
-func (s *site) Reach(_ context.Context, d api.Deployment) (reach nodesync.Reach) {
+func (s *site) Reach(_ context.Context, d api.Deployment) (reach filesync.Reach) {
 	_ = s.on(d.State.Name, func(m *machine) error {
 		if m.hasSSH() {
-			reach = nodesync.Answers
+			reach = filesync.Answers
 		}
 		return nil
 	})
 	return reach
 }
 
-func (s *site) LogIn(_ context.Context, d api.Deployment) (nodesync.Survey, error) {
-	return nodesync.Survey{}, s.on(d.State.Name, func(m *machine) error {
+func (s *site) LogIn(_ context.Context, d api.Deployment) (filesync.Survey, error) {
+	return filesync.Survey{}, s.on(d.State.Name, func(m *machine) error {
 		if m.replaced {
-			return nodesync.ErrOtherMachine
+			return filesync.ErrOtherMachine
 		}
 		if !m.hasSSH() || m.noLogin {
 			return errors.New("no login")
@@ -244,7 +245,7 @@ var scenarios = []scenario{
 	}, "0 n1 reset", "failed (not back within 15m0s: no head has seen a new boot) pending pending pending; the canary n1 has failed"},
 	{"a boot that has not begun, without a BMC", func(s *site, o *Options) {
 		m := s.machines[0]
-		o.Batch, m.BMC, m.State.State, m.State.Stage = 0, false, nodestate.Booting, ""
+		o.Batch, m.BMC, m.State.State, m.State.Stage = 0, false, state.Booting, ""
 	}, "0 n2 reset, 1 n3 reset, 1 n4 reset, 17 n1 reboot", allDone},
 	{"many missed canaries", func(s *site, _ *Options) {
 		s.machines = newSite(maxMissed + 1).machines
@@ -267,7 +268,7 @@ var scenarios = []scenario{
 		s.machines[0].off, s.machines[1].LocalBoot, s.machines[2].Service, s.machines[3].State.Version = true, true, true, "new"
 	}, "", "skipped skipped skipped current"},
 	{"installed nodes without pings", func(s *site, _ *Options) {
-		for i, state := range []string{nodestate.Booted, nodestate.Stalled, nodestate.Booted, nodestate.Down} {
+		for i, state := range []string{state.Booted, state.Stalled, state.Booted, state.Down} {
 			s.machines[i].State.State, s.machines[i].State.Up, s.machines[i].State.Version = state, false, "new"
 		}
 		s.machines[2].off = true
@@ -276,7 +277,7 @@ var scenarios = []scenario{
 		s.want("old")
 		m := s.machines[0]
 		m.Reinstall = true
-		m.State.State = nodestate.Booted
+		m.State.State = state.Booted
 		m.State.Up = false
 	}, "0 n1 reset", "redeployed current current current"},
 	{"no kexec after a canary could not begin it", func(s *site, o *Options) {
@@ -308,7 +309,7 @@ var scenarios = []scenario{
 	}, "1 n1 reset, 2 n3 reset, 2 n4 reset", "redeployed current redeployed redeployed"},
 	{"a current node without pings fails the check", func(s *site, o *Options) {
 		m := s.machines[1]
-		o.Check, m.State.Version, m.State.State, m.State.Up, m.fault = "gpu", "new", nodestate.Booted, false, "check"
+		o.Check, m.State.Version, m.State.State, m.State.Up, m.fault = "gpu", "new", state.Booted, false, "check"
 	}, "", "pending failed (not restarted, because it has its target version: the check has failed: no GPU) pending pending; the current node n2 has failed"},
 	{"a dry run checks nothing", func(s *site, o *Options) {
 		o.DryRun, o.Check, s.machines[1].State.Version, s.machines[1].fault = true, "gpu", "new", "check"
@@ -364,7 +365,7 @@ func TestScenarios(t *testing.T) {
 func TestForceSparesTheEarlierMachineOfANewNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, o := newSite(1), defaults
-		s.machines[0].State = nodestate.NodeState{Name: "n1", State: nodestate.New}
+		s.machines[0].State = state.NodeState{Name: "n1", State: state.New}
 		s.machines[0].replaced = true
 		o.Force = true
 		report, _ := redeploy(t.Context(), s, "all", o, func(line string) { t.Log(line) }) // the report has the error

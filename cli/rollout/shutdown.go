@@ -24,8 +24,8 @@ func (o Options) wantsClean(d api.Deployment) bool {
 // shutsDown reports whether the restart of a node through its firmware begins with a shutdown. A node that is off, hangs or
 // installs has no system that could obey.
 func (o Options) shutsDown(d api.Deployment, a access) bool {
-	mayBlockPings := d.State.State == nodestate.Booted
-	mayObey := d.State.Up || mayBlockPings || a.reach != nodesync.Silent
+	mayBlockPings := d.State.State == state.Booted
+	mayObey := d.State.Up || mayBlockPings || a.reach != filesync.Silent
 	return mayObey && o.wantsClean(d)
 }
 
@@ -33,7 +33,7 @@ func (o Options) shutsDown(d api.Deployment, a access) bool {
 func (b *batch) announceShutdowns(nodes []*node) {
 	clean := only(nodes, func(n *node) bool { return n.action == restart && !n.turn.Kexec && b.shutsDown(n.api, n.access) })
 	if clean != nil {
-		b.progress(fmt.Sprintf("%s: shutting down %s, with a reset only after %v", b.title, hostlist(clean), b.ShutdownTimeout))
+		b.progress(fmt.Sprintf("%s: shutting down %s, with a reset only after %v", b.title, hostlistOf(clean), b.ShutdownTimeout))
 	}
 }
 
@@ -77,13 +77,13 @@ func (t *turn) afterReboot(ctx context.Context, before time.Time) error {
 	end := time.Now().Add(t.ShutdownTimeout)
 	stillRuns := true
 	for !t.hasBooted(before) && time.Now().Before(end) {
-		stillRuns = stillRuns && t.cluster.Reach(ctx, t.node) != nodesync.Silent
+		stillRuns = stillRuns && t.cluster.Reach(ctx, t.node) != filesync.Silent
 		if err := t.pause(ctx); err != nil {
 			return err
 		}
 	}
 	mayHang := stillRuns && !t.hasBooted(before)
-	if mayHang && t.cluster.Reach(ctx, t.node) != nodesync.Silent {
+	if mayHang && t.cluster.Reach(ctx, t.node) != filesync.Silent {
 		return t.endShutdown(ctx, before)
 	}
 	err := t.await(ctx, before)
@@ -96,11 +96,11 @@ func (t *turn) afterReboot(ctx context.Context, before time.Time) error {
 // pressButton shuts a node down through its BMC, and waits for the node. The head switches the machine on again, unless the head fails.
 func (t *turn) pressButton(ctx context.Context, before time.Time) error {
 	end := time.Now().Add(t.ShutdownTimeout)
-	state, err := t.cluster.Shutdown(ctx, t.Node, t.ShutdownTimeout)
+	nodeState, err := t.cluster.Shutdown(ctx, t.Node, t.ShutdownTimeout)
 	if err != nil && ctx.Err() == nil && time.Now().Before(end) {
 		t.note("the BMC has not confirmed the shutdown: %v", err)
 	}
-	for hasRestarted := err == nil && state == "on"; !hasRestarted; {
+	for hasRestarted := err == nil && nodeState == "on"; !hasRestarted; {
 		if state, _ := t.powerState(ctx); state == "off" { // without the Guard, which must not leave the machine off
 			if _, err := t.cluster.Power(ctx, t.Node, "on"); err != nil {
 				t.note("if the node stays off, switch it on with lpower: BMC: %v", err)
@@ -112,7 +112,7 @@ func (t *turn) pressButton(ctx context.Context, before time.Time) error {
 			t.note("interrupted during the shutdown: if the node stays off, switch it on with lpower")
 			return err
 		}
-		hasRestarted = t.hasBooted(before) || nodestate.IsInFirmware(t.node.State)
+		hasRestarted = t.hasBooted(before) || state.IsInFirmware(t.node.State)
 		if isLate && !hasRestarted {
 			return t.endShutdown(ctx, before)
 		}
@@ -137,8 +137,8 @@ func (t *turn) endShutdown(ctx context.Context, before time.Time) error {
 
 // hasBooted reports whether a head has seen a boot since the report at the time before.
 func (t *turn) hasBooted(before time.Time) bool {
-	phase, _ := nodestate.PhaseOf(t.node.State, before, t.node.LocalBoot)
-	return phase != nodestate.NoBoot
+	phase, _ := state.PhaseOf(t.node.State, before, t.node.LocalBoot)
+	return phase != state.NoBoot
 }
 
 // pause follows the state of the node for probeInterval.

@@ -63,12 +63,12 @@ type turn struct {
 	node    api.Deployment // State is the last observation
 	action  action
 	granted canary.Turn
-	health  nodestate.Health // what the node needs for its return
+	health  state.Health // what the node needs for its return
 	before  access
 
 	record      canary.TurnResult // for the heads; without an Outcome, they get nothing
 	lack        *failure          // from the last test
-	survey      nodesync.Survey   // from the last test
+	survey      filesync.Survey   // from the last test
 	mustRestart bool              // in a further turn
 }
 
@@ -129,7 +129,7 @@ func (t *turn) result(outcome string) canary.TurnResult {
 }
 
 // succeed sets the result of a node that has returned.
-func (t *turn) succeed(first nodestate.NodeState) {
+func (t *turn) succeed(first state.NodeState) {
 	now := t.node.State
 	t.record.Outcome = canary.OutcomeHealthy
 	if t.Method == "" {
@@ -147,7 +147,7 @@ func (t *turn) succeed(first nodestate.NodeState) {
 	for problem := range strings.Lines(now.Incomplete) {
 		t.Notes = append(t.Notes, "an old problem remains: "+strings.TrimSpace(problem))
 	}
-	for _, missing := range nodesync.ProblemsOf(t.survey) {
+	for _, missing := range filesync.ProblemsOf(t.survey) {
 		t.Notes = append(t.Notes, missing.Text)
 		if t.Canary { // in time for Ctrl-C, if the name is wrong on all nodes
 			t.tell("warning: " + missing.Text)
@@ -179,9 +179,9 @@ func (t *turn) hasOtherVersion() bool {
 }
 
 // afterWait returns the state of a healthy node whose boot began before the turn.
-func (t *turn) afterWait(first nodestate.NodeState) string {
+func (t *turn) afterWait(first state.NodeState) string {
 	now := t.node.State
-	wasBooting := first.State == nodestate.Booting
+	wasBooting := first.State == state.Booting
 	replacesRestart := t.node.Standing.Exact && !now.Reported.Equal(first.Reported)
 	switch {
 	case t.node.LocalBoot && wasBooting:
@@ -200,7 +200,7 @@ func (t *turn) afterWait(first nodestate.NodeState) string {
 }
 
 // fail sets the result of a node that has not returned.
-func (t *turn) fail(ctx context.Context, err error, first nodestate.NodeState) {
+func (t *turn) fail(ctx context.Context, err error, first state.NodeState) {
 	t.record.Outcome = canary.OutcomeUntouched
 	if t.Method != "" || t.node.Standing.State().IsOpen() {
 		t.record = t.result(canary.OutcomeInterrupted)
@@ -208,7 +208,7 @@ func (t *turn) fail(ctx context.Context, err error, first nodestate.NodeState) {
 	f := failureOf(err)
 	// The wanted system may be the reason why a node cannot be restarted.
 	hasWanted := t.node.Standing.Exact && first.Version == t.To
-	mayBeBroken := hasWanted && nodestate.IsTrying(first, t.To) && !t.before.hasSSH()
+	mayBeBroken := hasWanted && state.IsTrying(first, t.To) && !t.before.hasSSH()
 	switch {
 	case ctx.Err() != nil && t.Method == "":
 		t.State = Pending

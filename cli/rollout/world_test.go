@@ -290,8 +290,8 @@ func (w *world) sync(hosts ...*host) {
 			wanted := w.wanted(h)
 			h.file, h.unused, h.spares = wanted.file, wanted.unused, wanted.spares
 			n, _ := inv.Node(h.name)
-			if sent, ok := nodestate.SentTo(n, nodestate.StatusOf(inv, n)); ok {
-				files := inventory.Digests{Files: nodeconfig.Of(inv).Files(n)}
+			if sent, ok := state.SentTo(n, state.StatusOf(inv, n)); ok {
+				files := inventory.Digests{Files: outdated.Of(inv).Files(n)}
 				w.do(inventory.RecordStatus{Sent: []inventory.SentRecord{{Node: n.ID, Part: inventory.SentSync, Boot: sent.Boot, Digests: files}}})
 			}
 		}
@@ -331,7 +331,7 @@ func (w *world) wanted(h *host) system {
 	f, _ := inv.File("/etc/site")
 	image, _ := inv.OSImage("compute")
 	cluster, _ := inv.Cluster()
-	s := system{version: boothistory.NewWanted(inv).Of(n), file: f.Content, options: image.KernOpts}
+	s := system{version: history.NewWanted(inv).Of(n), file: f.Content, options: image.KernOpts}
 	s.unused, _ = strconv.Atoi(cluster.Vars["unused"])
 	for n := range inv.Nodes() {
 		if number, isSpare := strings.CutPrefix(n.Name, "spare"); isSpare {
@@ -355,7 +355,7 @@ func (w *world) reset(isOrdered bool, hosts ...*host) {
 		for _, h := range hosts {
 			h.granted = -1
 			if isOrdered {
-				w.recordRestart(h, nodestate.Restart{At: time.Now()})
+				w.recordRestart(h, state.Restart{At: time.Now()})
 			}
 			wasUp := h.isAsBefore()
 			w.boot(h, outside)
@@ -381,7 +381,7 @@ func (w *world) powerOff(h *host) {
 		w.stop(h)
 		h.isOff = true
 		n, _ := w.machine.View().Node(h.name)
-		w.do(inventory.RecordStatus{Statuses: nodestate.SwitchOff(n, time.Now())})
+		w.do(inventory.RecordStatus{Statuses: state.SwitchOff(n, time.Now())})
 	})
 }
 
@@ -396,8 +396,8 @@ func (w *world) stop(h *host) {
 	time.AfterFunc(pingTime, func() {
 		w.locked(func() {
 			n, _ := w.machine.View().Node(h.name)
-			if h.boots == boot && !h.starts && nodestate.StatusOf(w.machine.View(), n).Up {
-				w.do(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: h.name, Status: nodestate.Ping(false, time.Now())}}})
+			if h.boots == boot && !h.starts && state.StatusOf(w.machine.View(), n).Up {
+				w.do(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: h.name, Status: state.Ping(false, time.Now())}}})
 			}
 		})
 	})
@@ -406,7 +406,7 @@ func (w *world) stop(h *host) {
 // pingTime is the time after which the heads miss the answers of a host.
 const pingTime = 30 * time.Second
 
-func (w *world) recordRestart(h *host, r nodestate.Restart) {
+func (w *world) recordRestart(h *host, r state.Restart) {
 	inv := w.machine.View()
 	n, _ := inv.Node(h.name)
 	w.do(inventory.RecordStatus{Statuses: r.Records(inv, n)})
@@ -415,7 +415,7 @@ func (w *world) recordRestart(h *host, r nodestate.Restart) {
 func (w *world) recordSent(h *host, part string) {
 	inv := w.machine.View()
 	n, _ := inv.Node(h.name)
-	w.do(inventory.RecordStatus{Sent: []inventory.SentRecord{nodeconfig.Record(inv, n, part, time.Now())}})
+	w.do(inventory.RecordStatus{Sent: []inventory.SentRecord{outdated.Record(inv, n, part, time.Now())}})
 }
 
 // load gives a host its wanted system. A change between the turn and this moment is beyond the control of a rollout.
@@ -492,23 +492,23 @@ func (w *world) checkVersion(h *host) {
 func (w *world) checkCurrent(h *host) {
 	inv := w.machine.View()
 	n, _ := inv.Node(h.name)
-	state := nodestate.NewReview(inv, time.Now(), nil).State(n)
-	if !h.runs || state.State == nodestate.Booting {
+	nodeState := state.NewReview(inv, time.Now(), nil).State(n)
+	if !h.runs || nodeState.State == state.Booting {
 		return
 	}
 	wanted := w.wanted(h)
-	need := nodeconfig.Compare(inv).Need(n)
-	truth := nodeconfig.Current
+	need := outdated.Compare(inv).Need(n)
+	truth := outdated.Current
 	if wanted.version = h.version; h.options != wanted.options {
-		truth = nodeconfig.Restart
+		truth = outdated.Restart
 	} else if h.system != wanted {
-		truth = nodeconfig.Sync
+		truth = outdated.Sync
 	}
-	if need != truth && need != nodeconfig.Unknown && need != "" {
+	if need != truth && need != outdated.Unknown && need != "" {
 		w.t.Errorf("the settings of %s are called %q instead of %q", h.name, need, truth)
 	}
-	if state.Version != "" && state.Version != h.version {
-		w.t.Errorf("%s runs version %s, and not %s", h.name, h.version, state.Version)
+	if nodeState.Version != "" && nodeState.Version != h.version {
+		w.t.Errorf("%s runs version %s, and not %s", h.name, h.version, nodeState.Version)
 	}
 }
 
@@ -536,7 +536,7 @@ func (w *world) boot(h *host, method string) {
 		return inventory.Status{Stage: stage, Time: time.Now(), Head: "h1", Version: h.version, Run: fmt.Sprint(boot), Number: number}
 	}
 	if method != ByKexec {
-		at(4, func() { record(nodestate.Address("h1", time.Now(), "")) })
+		at(4, func() { record(state.Address("h1", time.Now(), "")) })
 	}
 	at(5, func() {
 		w.load(h, method, granted)
@@ -578,7 +578,7 @@ func (w *world) boot(h *host, method string) {
 		h.starts = true
 		h.cameUp = append(h.cameUp, h.version)
 		if !h.noPings {
-			record(nodestate.Ping(true, time.Now()))
+			record(state.Ping(true, time.Now()))
 		}
 	})
 	at(20, func() { h.runs = true })
@@ -617,13 +617,13 @@ func (p *process) answer() (err error) {
 	return err
 }
 
-func (p *process) States(_ context.Context, nodes string) (all []nodestate.NodeState, _ error) {
+func (p *process) States(_ context.Context, nodes string) (all []state.NodeState, _ error) {
 	if err := p.reach(); err != nil {
 		return nil, err
 	}
 	inv := p.machine.View()
 	selected, err := inv.SelectNodes(nodes)
-	review := nodestate.NewReview(inv, time.Now(), nil)
+	review := state.NewReview(inv, time.Now(), nil)
 	for _, name := range selected {
 		n, _ := inv.Node(name)
 		all = append(all, review.State(n))
@@ -726,20 +726,20 @@ func (p *process) restart(h *host, method string) {
 }
 
 func (p *process) Power(_ context.Context, node, do string) (string, error) {
-	state := "on"
+	nodeState := "on"
 	p.locked(func() {
 		if p.host(node).isOff {
-			state = "off"
+			nodeState = "off"
 		}
 	})
 	if err := p.reach(); err != nil || do == "status" {
-		return state, err
+		return nodeState, err
 	}
 	err := p.answer()
 	p.locked(func() {
 		p.restart(p.host(node), do)
 		if err == nil {
-			p.recordRestart(p.host(node), nodestate.Restart{At: time.Now()})
+			p.recordRestart(p.host(node), state.Restart{At: time.Now()})
 		}
 	})
 	return "on", err
@@ -756,7 +756,7 @@ func (p *process) overSSH(ctx context.Context, d api.Deployment, method, kexec s
 	}
 	if p.reach() == nil {
 		p.locked(func() {
-			p.recordRestart(h, nodestate.Restart{At: time.Now(), Reported: &d.State.Reported, Kexec: kexec})
+			p.recordRestart(h, state.Restart{At: time.Now(), Reported: &d.State.Reported, Kexec: kexec})
 		})
 	}
 	return nil
@@ -770,20 +770,20 @@ func (p *process) Reboot(ctx context.Context, d api.Deployment) error {
 	return p.overSSH(ctx, d, ByReboot, "")
 }
 
-func (p *process) Reach(ctx context.Context, d api.Deployment) (reach nodesync.Reach) {
+func (p *process) Reach(ctx context.Context, d api.Deployment) (reach filesync.Reach) {
 	p.locked(func() {
 		switch h := p.host(d.State.Name); {
 		case ctx.Err() != nil, !h.runs && !h.starts:
 		case h.hasSSH():
-			reach = nodesync.Answers
+			reach = filesync.Answers
 		default:
-			reach = nodesync.Refuses
+			reach = filesync.Refuses
 		}
 	})
 	return reach
 }
 
-func (p *process) LogIn(ctx context.Context, d api.Deployment) (survey nodesync.Survey, err error) {
+func (p *process) LogIn(ctx context.Context, d api.Deployment) (survey filesync.Survey, err error) {
 	p.locked(func() {
 		switch h := p.host(d.State.Name); {
 		case ctx.Err() != nil, !h.hasSSH():
@@ -791,9 +791,9 @@ func (p *process) LogIn(ctx context.Context, d api.Deployment) (survey nodesync.
 		case h.has("login"):
 			err = errors.New("permission denied")
 		case h.has("card"):
-			survey = nodesync.Survey{Node: d.State.Name, Cards: []string{"eno1"}, Missing: []string{"ib0"}, Absent: []string{"ib0"}}
+			survey = filesync.Survey{Node: d.State.Name, Cards: []string{"eno1"}, Missing: []string{"ib0"}, Absent: []string{"ib0"}}
 		default:
-			survey = nodesync.Survey{Node: d.State.Name, Cards: []string{"eno1", "ib0"}, Present: []string{"ib0"}}
+			survey = filesync.Survey{Node: d.State.Name, Cards: []string{"eno1", "ib0"}, Present: []string{"ib0"}}
 		}
 	})
 	return survey, err

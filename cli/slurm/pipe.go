@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/cli/terminal"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // Pipe has the calls of the RebootProgram: one line for each call, with a hostlist. Slurm lists each name before release 26.05.
@@ -54,13 +54,13 @@ func Serve(ctx context.Context, pipe Pipe, log func(line string), reboot func(ct
 	return nil
 }
 
-// expand returns the sorted names in the lines, at most [inventory.MaxHostlist]. A bad line does not affect the other lines.
+// expand returns the sorted names in the lines, at most [hostlist.MaxNames]. A bad line does not affect the other lines.
 func expand(lines string, log func(line string)) []string {
 	var names []string
 	for list := range strings.FieldsSeq(lines) {
-		more, err := inventory.ExpandHostlist(list)
-		if len(names)+len(more) > inventory.MaxHostlist {
-			err = fmt.Errorf("%.100s: the calls of one second have more than %d names", list, inventory.MaxHostlist)
+		more, err := hostlist.Expand(list)
+		if len(names)+len(more) > hostlist.MaxNames {
+			err = fmt.Errorf("%.100s: the calls of one second have more than %d names", list, hostlist.MaxNames)
 		}
 		if err != nil {
 			log("warning: not restarted: " + terminal.SingleLine(err.Error()))

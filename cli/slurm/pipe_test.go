@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 func TestServe(t *testing.T) {
@@ -51,7 +51,7 @@ func TestHostlists(t *testing.T) {
 	} {
 		var warnings []string
 		names := expand(lines, func(line string) { warnings = append(warnings, line) })
-		if got := inventory.CompressHostlist(names); got != want.names || len(warnings) != want.warnings {
+		if got := hostlist.Compress(names); got != want.names || len(warnings) != want.warnings {
 			t.Errorf("%q has the names %s, and the warnings:\n%s", lines, got, strings.Join(warnings, "\n"))
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/terminal"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/maintenance"
 	"github.com/clustervision/luna/node/state"
 )
@@ -23,7 +23,7 @@ const (
 
 // Head is the part of [api.Client] that power saving needs.
 type Head interface {
-	States(ctx context.Context, names string) ([]nodestate.NodeState, error)
+	States(ctx context.Context, names string) ([]state.NodeState, error)
 	Power(ctx context.Context, nodes string, r api.PowerRequest, progress func(api.JobEvent)) error
 }
 
@@ -94,7 +94,7 @@ func (s Saver) known(ctx context.Context, names []string) (known, skipped []stri
 	defer cancel()
 	states, err := s.Head.States(limited, "")
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s: not switched: %w", inventory.CompressHostlist(names), err)
+		return nil, nil, fmt.Errorf("%s: not switched: %w", hostlist.Compress(names), err)
 	}
 	var all []string
 	for _, state := range states {
@@ -136,7 +136,7 @@ func (s Saver) ask(ctx context.Context, names []string, request api.PowerRequest
 	if len(names) == 0 {
 		return
 	}
-	err := s.Head.Power(ctx, inventory.CompressHostlist(names), request, func(e api.JobEvent) {
+	err := s.Head.Power(ctx, hostlist.Compress(names), request, func(e api.JobEvent) {
 		if e.Power != nil {
 			result(e.Power)
 		}
@@ -148,7 +148,7 @@ func (s Saver) ask(ctx context.Context, names []string, request api.PowerRequest
 
 func (s Saver) tell(names []string, text string) {
 	if len(names) > 0 {
-		s.Log(inventory.CompressHostlist(names) + ": " + terminal.SingleLine(text))
+		s.Log(hostlist.Compress(names) + ": " + terminal.SingleLine(text))
 	}
 }
 
@@ -156,7 +156,7 @@ func (s Saver) tell(names []string, text string) {
 func missing(names, done []string, participle string) error {
 	if failed := except(names, done); len(failed) > 0 {
 		slices.Sort(failed)
-		return fmt.Errorf("not %s: %s", participle, inventory.CompressHostlist(failed))
+		return fmt.Errorf("not %s: %s", participle, hostlist.Compress(failed))
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 )
 
@@ -20,15 +20,15 @@ type rack struct {
 	log      string
 }
 
-func (r *rack) States(context.Context, string) (all []nodestate.NodeState, _ error) {
+func (r *rack) States(context.Context, string) (all []state.NodeState, _ error) {
 	for name := range r.commands {
-		all = append(all, nodestate.NodeState{Name: name, Maintenance: map[string]string{"repair": "ticket 4712"}[name]})
+		all = append(all, state.NodeState{Name: name, Maintenance: map[string]string{"repair": "ticket 4712"}[name]})
 	}
 	return all, nil
 }
 
 func (r *rack) Power(_ context.Context, nodes string, request api.PowerRequest, progress func(api.JobEvent)) error {
-	names, err := inventory.ExpandHostlist(nodes)
+	names, err := hostlist.Expand(nodes)
 	for _, name := range names {
 		result := &api.PowerResult{Node: name, Power: name}
 		if name == "dead" || request.Do == "shutdown" && (name == "hangs" || name == "registers") {

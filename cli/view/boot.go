@@ -39,10 +39,10 @@ type Boots struct {
 	onlyProblems bool
 	slowestFirst bool
 
-	active  []nodestate.NodeState // nodes that boot or have booted
-	waiting []string              // nodes that have not begun to boot
-	up      int                   // number of active nodes that are up
-	settled time.Time             // since this time no node boots
+	active  []state.NodeState // nodes that boot or have booted
+	waiting []string          // nodes that have not begun to boot
+	up      int               // number of active nodes that are up
+	settled time.Time         // since this time no node boots
 }
 
 // Interact draws the view, and draws the view again after each key. After a second, the states are old, and Interact returns false.
@@ -107,26 +107,26 @@ const (
 	nodeFailed
 )
 
-func (v *Boots) progressOf(s nodestate.NodeState, now time.Time) int {
+func (v *Boots) progressOf(s state.NodeState, now time.Time) int {
 	switch {
-	case s.Boot.Before(v.since), s.State == nodestate.New, s.State == nodestate.Down, s.State == nodestate.Off:
+	case s.Boot.Before(v.since), s.State == state.New, s.State == state.Down, s.State == state.Off:
 		return nodeWaits
-	case s.State == nodestate.Looping && v.again[s.Name] >= 2:
+	case s.State == state.Looping && v.again[s.Name] >= 2:
 		return nodeFailed
-	case s.Up, s.State == nodestate.Netboot:
+	case s.Up, s.State == state.Netboot:
 		return nodeIsUp
-	case s.State == nodestate.Booted && now.Sub(s.Since) >= pingTime:
+	case s.State == state.Booted && now.Sub(s.Since) >= pingTime:
 		return nodeIsUp // no node of the group has ever answered a ping, so a firewall blocks pings
-	case s.State == nodestate.Booting, s.State == nodestate.Booted:
+	case s.State == state.Booting, s.State == state.Booted:
 		return nodeBoots
-	case s.State == nodestate.Looping: // an administrator may have booted the node several times
+	case s.State == state.Looping: // an administrator may have booted the node several times
 		return nodeBoots
 	}
 	return nodeFailed
 }
 
 // Update takes the present states, and reports whether the command can end.
-func (v *Boots) Update(states []nodestate.NodeState, now time.Time) bool {
+func (v *Boots) Update(states []state.NodeState, now time.Time) bool {
 	v.active, v.waiting = nil, nil
 	count := map[int]int{}
 	for _, s := range states {
@@ -163,11 +163,11 @@ func (v *Boots) Summary() string {
 // Awaited returns the stages of the nodes that the command still waits for, as the end of a line of a log.
 func (v *Boots) Awaited(now time.Time) string {
 	const most = 4
-	booting := slices.DeleteFunc(slices.Clone(v.active), func(s nodestate.NodeState) bool { return v.progressOf(s, now) != nodeBoots })
+	booting := slices.DeleteFunc(slices.Clone(v.active), func(s state.NodeState) bool { return v.progressOf(s, now) != nodeBoots })
 	var parts []string
 	for _, g := range groupStates(booting) {
 		text := g.text()
-		if g.State == nodestate.Booted {
+		if g.State == state.Booted {
 			text = "no answer to pings yet"
 		}
 		parts = append(parts, fmt.Sprintf("%s (%s)", SomeNodes(g.names), text))
@@ -195,7 +195,7 @@ var bars = []struct{ name, stage string }{
 }
 
 // barOf returns the number of bars for the stage of a node.
-func barOf(s nodestate.NodeState) int {
+func barOf(s state.NodeState) int {
 	stage := s.Stage
 	if s.Up {
 		stage = "node.up"
@@ -245,11 +245,11 @@ func (v *Boots) Text(w io.Writer, now time.Time, live bool) string {
 func (v *Boots) note(bar string) string {
 	switch bar {
 	case "download":
-		if p := median(v.active, func(s nodestate.NodeState) float64 { return s.Percent }); p > 0 {
+		if p := median(v.active, func(s state.NodeState) float64 { return s.Percent }); p > 0 {
 			return fmt.Sprintf("median %.0f %%", p)
 		}
 	case "up":
-		if t := median(v.active, func(s nodestate.NodeState) float64 {
+		if t := median(v.active, func(s state.NodeState) float64 {
 			if s.Up && !s.Boot.IsZero() {
 				return s.Since.Sub(s.Boot).Seconds()
 			}
@@ -262,7 +262,7 @@ func (v *Boots) note(bar string) string {
 }
 
 // median returns the median of the positive values, or 0.
-func median(states []nodestate.NodeState, value func(nodestate.NodeState) float64) float64 {
+func median(states []state.NodeState, value func(state.NodeState) float64) float64 {
 	var all []float64
 	for _, s := range states {
 		if v := value(s); v > 0 {
@@ -281,7 +281,7 @@ const maxRacks = 20
 
 // rackLines prints the progress and the median download rate of each rack, in two columns.
 func (v *Boots) rackLines(s *Screen, now time.Time) {
-	racks := map[string][]nodestate.NodeState{}
+	racks := map[string][]state.NodeState{}
 	for _, state := range v.active {
 		racks[v.racks[state.Name]] = append(racks[v.racks[state.Name]], state)
 	}
@@ -308,7 +308,7 @@ func (v *Boots) rackLines(s *Screen, now time.Time) {
 			}
 		}
 		cell := fmt.Sprintf("%-10s %d of %d up", name, up, len(racks[name]))
-		if rate := median(racks[name], func(s nodestate.NodeState) float64 { return v.rate(s, now) }); rate > 0 {
+		if rate := median(racks[name], func(s state.NodeState) float64 { return v.rate(s, now) }); rate > 0 {
 			cell += fmt.Sprintf(", %s/s", size(int64(rate)))
 		}
 		cells = append(cells, cell)
@@ -324,14 +324,14 @@ func (v *Boots) rackLines(s *Screen, now time.Time) {
 }
 
 // rate returns the download rate of a node in bytes per second, or 0.
-func (v *Boots) rate(s nodestate.NodeState, now time.Time) float64 {
+func (v *Boots) rate(s state.NodeState, now time.Time) float64 {
 	return s.Percent / 100 * float64(v.sizes[s.Version]) / max(1, now.Sub(s.Reported).Seconds())
 }
 
 // Problems prints the failed nodes, the slow nodes, and the selected nodes that have not begun to boot.
 func (v *Boots) Problems(s *Screen, now time.Time) {
-	list := slices.DeleteFunc(slices.Clone(v.active), func(n nodestate.NodeState) bool {
-		return v.progressOf(n, now) != nodeFailed && n.State != nodestate.Looping && (n.State != nodestate.Booting || n.Reason == "")
+	list := slices.DeleteFunc(slices.Clone(v.active), func(n state.NodeState) bool {
+		return v.progressOf(n, now) != nodeFailed && n.State != state.Looping && (n.State != state.Booting || n.Reason == "")
 	})
 	if len(list) > 0 {
 		s.line("")

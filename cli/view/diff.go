@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // PrintChanges prints changes as text. Objects with similar changes are one block with a hostlist
@@ -171,7 +172,7 @@ func namesOf(all []objectChange) []string {
 
 func namesInOrder(all []objectChange) []string {
 	names := namesOf(all)
-	if ordered, err := inventory.ExpandHostlist(inventory.CompressHostlist(names)); err == nil {
+	if ordered, err := hostlist.Expand(hostlist.Compress(names)); err == nil {
 		return ordered
 	}
 	return names // too many names for a hostlist

@@ -10,7 +10,7 @@ import (
 
 	"github.com/clustervision/luna/cli/terminal"
 	"github.com/clustervision/luna/internal/plural"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // changePrinter formats blocks as text.
@@ -35,7 +35,7 @@ func (p *changePrinter) line(colour, format string, args ...any) {
 }
 
 func (p *changePrinter) block(b block) {
-	what := b.object + " " + inventory.CompressHostlist(namesOf(b.changes))
+	what := b.object + " " + hostlist.Compress(namesOf(b.changes))
 	if b.object == "cluster" {
 		what = b.object
 	}
@@ -98,7 +98,7 @@ func (p *changePrinter) each(b block, field int) {
 			return
 		}
 		left -= len(r.names)
-		p.line("", "        %s: %s", inventory.CompressHostlist(r.names), r.arrow(b.action))
+		p.line("", "        %s: %s", hostlist.Compress(r.names), r.arrow(b.action))
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/terminal"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // TestText returns the report of luna osimage test, with one line for each check.
@@ -17,7 +17,7 @@ func TestText(r *api.TestReport) string {
 		b.WriteString(terminal.Printable(fmt.Sprintf(format, args...)) + "\n")
 	}
 	for _, m := range r.Machines {
-		line("%s%s: %s, %.0f s", m.Node, ofGroup(inventory.CompressHostlist(m.Groups)), m.Description, m.Seconds)
+		line("%s%s: %s, %.0f s", m.Node, ofGroup(hostlist.Compress(m.Groups)), m.Description, m.Seconds)
 		for _, c := range m.Checks {
 			line("  %-8s %-20s %s", c.Result, c.Name, c.Detail)
 			for _, text := range c.Output {

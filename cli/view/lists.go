@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 )
 
@@ -72,7 +73,7 @@ func VersionList(versions []api.Version) *Table {
 	t := &Table{Header: []string{"Version", "Built", "Size", "State", "Heads", "Notes"}}
 	for i, v := range versions {
 		notes := append([]string{"kernel " + v.KernVer}, versionNotes(v, i == 0)...)
-		t.Add(shortID(v.ID), shortTime(v.Created), size(v.Size), released(versionState(v)), inventory.CompressHostlist(v.Heads), withComment(released(strings.Join(notes, "; ")), v.Comment))
+		t.Add(shortID(v.ID), shortTime(v.Created), size(v.Size), released(versionState(v)), hostlist.Compress(v.Heads), withComment(released(strings.Join(notes, "; ")), v.Comment))
 	}
 	return t
 }
@@ -91,8 +92,8 @@ var OtherDevList = List([]string{"Name", "MAC", "Addresses"}, func(d api.OtherDe
 // Node is a node with its present state. Its JSON has the keys of the API, and the key state.
 type Node struct {
 	api.Node
-	State   string              `json:"state,omitempty"` // empty with heads that know no states
-	Details nodestate.NodeState `json:"-"`
+	State   string          `json:"state,omitempty"` // empty with heads that know no states
+	Details state.NodeState `json:"-"`
 }
 
 var nodeHeader = []string{"Name", "State", "Group", "Osimage", "Address", "MAC"}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // NetbootHeader is the header of luna netboot list.
@@ -16,14 +17,14 @@ func NetbootRow(e api.Netboot) []any {
 	if e.Script == "" {
 		starts = fileNames(e.EFI + "," + e.Kernel)
 	}
-	return []any{e.Name, starts, size(e.Size), headsText(e), usersText(e), orUnset(inventory.CompressHostlist(e.Once))}
+	return []any{e.Name, starts, size(e.Size), headsText(e), usersText(e), orUnset(hostlist.Compress(e.Once))}
 }
 
 // NetbootTable returns the rows of luna netboot show.
 func NetbootTable(e api.Netboot) *Table {
 	fields := map[string]any{
 		"kernopts": orUnset(e.KernOpts), "script": orUnset(strings.TrimSpace(e.Script)), "after": orUnset(Deref(e.After)),
-		"size": size(e.Size), "heads": headsText(e), "each boot": usersText(e), "next boot": orUnset(inventory.CompressHostlist(e.Once)),
+		"size": size(e.Size), "heads": headsText(e), "each boot": usersText(e), "next boot": orUnset(hostlist.Compress(e.Once)),
 	}
 	for field, list := range e.FileFields() {
 		fields[field] = fileNames(list)
@@ -43,7 +44,7 @@ func headsText(e api.Netboot) string {
 	if len(e.Missing) > 0 {
 		return "none has " + e.Missing[0]
 	}
-	return orUnset(inventory.CompressHostlist(e.Heads))
+	return orUnset(hostlist.Compress(e.Heads))
 }
 
 // usersText returns the groups and the nodes that have an entry in their field netboot.
@@ -53,7 +54,7 @@ func usersText(e api.Netboot) string {
 		terms = append(terms, "%"+g)
 	}
 	if len(e.Nodes) > 0 {
-		terms = append(terms, inventory.CompressHostlist(e.Nodes))
+		terms = append(terms, hostlist.Compress(e.Nodes))
 	}
 	return orUnset(strings.Join(terms, ","))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // MachinesTable returns the table of luna node list --unknown.
@@ -22,7 +23,7 @@ func MachinesTable(machines []api.Machine) *Table {
 			address = m.Address.String()
 		}
 		t.Add(string(m.MAC), m.Vendor, m.Network, address, strings.TrimSpace(m.Switch+" "+m.Port), m.Firmware,
-			m.First.Local().Format(time.DateTime), m.Last.Local().Format(time.DateTime), inventory.CompressHostlist(m.Similar))
+			m.First.Local().Format(time.DateTime), m.Last.Local().Format(time.DateTime), hostlist.Compress(m.Similar))
 	}
 	return t
 }
@@ -37,7 +38,7 @@ type Pair struct {
 func PairsTable(pairs []Pair) *Table {
 	t := &Table{Header: []string{"Node", "MAC", "Port", "First seen", "Similar nodes"}}
 	for _, p := range pairs {
-		t.Add(p.Node, string(p.Machine.MAC), strings.TrimSpace(p.Machine.Switch+" "+p.Machine.Port), p.Machine.First.Local().Format(time.DateTime), inventory.CompressHostlist(p.Machine.Similar))
+		t.Add(p.Node, string(p.Machine.MAC), strings.TrimSpace(p.Machine.Switch+" "+p.Machine.Port), p.Machine.First.Local().Format(time.DateTime), hostlist.Compress(p.Machine.Similar))
 	}
 	return t
 }
@@ -132,7 +133,7 @@ func NodeTable(n api.Node, now time.Time) *Table {
 	if n.Disks != nil {
 		fields["disks"] = disksText(*n.Disks)
 	}
-	if n.Initrd != nil && n.Initrd.Kind != bootpath.Copied { // Luna 1.2 had no choice of initrds, and no such row
+	if n.Initrd != nil && n.Initrd.Kind != method.Copied { // Luna 1.2 had no choice of initrds, and no such row
 		fields["initrd"] = initrdText(n.Initrd)
 	}
 	if n.Hardware != nil {

@@ -48,7 +48,7 @@ func NodeSettings(n Node, now time.Time) *Table {
 	return t
 }
 
-func stateText(state nodestate.NodeState, now time.Time) string {
+func stateText(state state.NodeState, now time.Time) string {
 	text := state.State
 	if !state.Since.IsZero() {
 		text += " for " + sinceText(state, now)
@@ -60,7 +60,7 @@ func stateText(state nodestate.NodeState, now time.Time) string {
 }
 
 // Node prints the screen of luna node show for a single node.
-func (s *Screen) Node(n api.Node, state nodestate.NodeState, now time.Time) {
+func (s *Screen) Node(n api.Node, state state.NodeState, now time.Time) {
 	s.line("%s: %s", n.Name, stateText(state, now))
 	s.line("")
 	t := NodeSettings(Node{Node: n, Details: state}, now)
@@ -83,7 +83,7 @@ func (s *Screen) Node(n api.Node, state nodestate.NodeState, now time.Time) {
 }
 
 // imageText returns the version of a node, as it follows the name of the osimage. A node with localboot keeps the version of its installation.
-func imageText(n api.Node, state nodestate.NodeState) string {
+func imageText(n api.Node, state state.NodeState) string {
 	switch {
 	case n.Restored:
 		return ", the version is unknown since the restore of a backup"
@@ -125,14 +125,14 @@ func disksText(d api.NodeDisks) string {
 func initrdText(i *api.Initrd) string { return i.Kind + ": " + i.Reason }
 
 // commandsFor returns commands for a node in a state. A restart can erase a disk, so only luna why proposes it, with a warning.
-func commandsFor(n api.Node, state nodestate.NodeState) []string {
+func commandsFor(n api.Node, nodeState state.NodeState) []string {
 	events := "luna events " + n.Name
-	switch state.State {
-	case nodestate.Up, nodestate.Booting, nodestate.Booted:
+	switch nodeState.State {
+	case state.Up, state.Booting, state.Booted:
 		return []string{events}
-	case nodestate.New:
+	case state.New:
 		return []string{"luna node list --unknown", fmt.Sprintf("lpower %s status", n.Name), events}
-	case nodestate.Off, nodestate.Down, nodestate.Service:
+	case state.Off, state.Down, state.Service:
 		return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("lpower %s status", n.Name), events}
 	}
 	return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("luna node console %s", n.Name), events}
@@ -149,7 +149,7 @@ func (s *Screen) boots(boots []inventory.Boot) {
 	start, versions := []string{"start"}, []string{"image version"}
 	for _, b := range shown {
 		start = append(start, b.Start.Local().Format(time.DateTime))
-		versions = append(versions, versionText(b.Version, nodestate.NodeState{}))
+		versions = append(versions, versionText(b.Version, state.NodeState{}))
 	}
 	s.line("")
 	s.row(widths, []string{"", "last boot", "previous boot"}[:len(shown)+1]...)

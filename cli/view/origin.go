@@ -9,6 +9,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // originDefault is the origin of default values.
@@ -141,7 +142,7 @@ func (t *ValueSources) OfGroup(g api.Group) Origins {
 func (t *ValueSources) bootVersionOf(g api.Group) *string {
 	image := t.OSImages[g.OSImage]
 	for _, v := range image.Versions {
-		groups, _ := inventory.ExpandHostlist(v.PromotedGroups) // none unless the osimage is staged
+		groups, _ := hostlist.Expand(v.PromotedGroups) // none unless the osimage is staged
 		if slices.Contains(groups, g.Name) && v.Result != api.VersionFailed {
 			return &v.ID
 		}
@@ -201,7 +202,7 @@ func (t *ValueSources) addShared(o *Origins, g api.Group, from, kernopts string)
 		except = append(except, "comment")
 	}
 	o.addFields("", "group", from, g, append(except, "root")...)
-	o.addOrDefault("root", bootpath.Root(g.GroupSettings), g.Root != nil, from)
+	o.addOrDefault("root", method.Root(g.GroupSettings), g.Root != nil, from)
 	o.addFields("", "osimage", "osimage "+g.OSImage, t.OSImages[g.OSImage], "path", "grab_exclude_list", "grab_filesystems", "comment")
 	o.addKernopts(g.KernOpts, from, kernopts)
 	if b, ok := t.BMCSetups[g.BMCSetup]; ok {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // OSImageTable returns the rows of Luna 1.2 and, if all is set, the versions.
@@ -29,7 +29,7 @@ func OSImageTable(o api.OSImage, all bool) *Table {
 func versionsCell(versions []api.Version) string {
 	var lines []string
 	for i, v := range versions {
-		lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s  %s  %9s  %-11s  %s  %s", v.ID, LocalTime(v.Created), size(v.Size), versionState(v), inventory.CompressHostlist(v.Heads), v.Arch), "  "))
+		lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s  %s  %9s  %-11s  %s  %s", v.ID, LocalTime(v.Created), size(v.Size), versionState(v), hostlist.Compress(v.Heads), v.Arch), "  "))
 		for _, note := range versionNotes(v, i == 0) {
 			lines = append(lines, "  "+note)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/clustervision/luna/cli/rollout"
 	"github.com/clustervision/luna/cli/terminal"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // RedeployText returns the result of a rollout. Nodes with the same result share an entry.
@@ -28,7 +28,7 @@ func RedeployText(r rollout.Report) string {
 	}
 	var b strings.Builder
 	for _, text := range texts {
-		b.WriteString(inventory.CompressHostlist(nodes[text]) + ": " + text + "\n")
+		b.WriteString(hostlist.Compress(nodes[text]) + ": " + text + "\n")
 	}
 	for _, p := range r.Promoted {
 		b.WriteString("promoted: version " + p.Version + " for group " + p.Group + "\n")
@@ -37,7 +37,7 @@ func RedeployText(r rollout.Report) string {
 		b.WriteString("stopped: " + terminal.Printable(r.Stopped) + "\n")
 	}
 	if failed := r.In(rollout.Failed); failed != nil {
-		b.WriteString("To find the cause:\n  luna why " + inventory.CompressHostlist(failed) + "\n")
+		b.WriteString("To find the cause:\n  luna why " + hostlist.Compress(failed) + "\n")
 	}
 	if r.Rollback != nil {
 		b.WriteString("To roll back:\n  " + strings.Join(r.Rollback, "\n  ") + "\n")

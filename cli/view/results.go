@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // This file combines messages about many objects into one line with a hostlist, on terminals.
@@ -52,7 +53,7 @@ func (r *Results) Add(w io.Writer, name string, address netip.Addr, text string)
 // Flush prints the stored lines in the order of their first result.
 func (r *Results) Flush() {
 	for _, l := range r.lines {
-		fmt.Fprintf(l.w, "%s: %s\n", inventory.CompressHostlist(l.names), l.sharedText())
+		fmt.Fprintf(l.w, "%s: %s\n", hostlist.Compress(l.names), l.sharedText())
 	}
 	r.lines = nil
 }
@@ -107,7 +108,7 @@ func objectsText(objects []string) string {
 		names[object] = append(names[object], name)
 	}
 	for i, object := range types {
-		list := inventory.CompressHostlist(names[object])
+		list := hostlist.Compress(names[object])
 		if n := len(names[object]); n == 1 {
 			types[i] = object + " " + list
 		} else {

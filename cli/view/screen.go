@@ -77,7 +77,7 @@ func duration(d time.Duration) string {
 }
 
 // sinceText returns how long a node has had its state, or "".
-func sinceText(s nodestate.NodeState, now time.Time) string {
+func sinceText(s state.NodeState, now time.Time) string {
 	if s.Since.IsZero() {
 		return ""
 	}
@@ -102,7 +102,7 @@ func totalText(c api.NodeCounts) string {
 
 func nodesText(n int) string { return plural.Count(n, "node", "nodes") }
 
-func countStates(states []nodestate.NodeState) api.NodeCounts {
+func countStates(states []state.NodeState) api.NodeCounts {
 	c := api.NodeCounts{Total: len(states)}
 	for _, s := range states {
 		if n := c.Counter(api.CountsAs(s)); n != nil { // nil: a newer head
@@ -114,13 +114,13 @@ func countStates(states []nodestate.NodeState) api.NodeCounts {
 
 // stateGroup has the nodes with the same state and the same reason.
 type stateGroup struct {
-	nodestate.NodeState // of the first node, with the earliest Since
-	names               []string
-	least, most         float64 // progress of the downloads in percent
+	state.NodeState // of the first node, with the earliest Since
+	names           []string
+	least, most     float64 // progress of the downloads in percent
 }
 
-// groupStates returns the groups in the order of nodestate.All. Within a state, the largest group is the first.
-func groupStates(states []nodestate.NodeState) []*stateGroup {
+// groupStates returns the groups in the order of state.All. Within a state, the largest group is the first.
+func groupStates(states []state.NodeState) []*stateGroup {
 	var groups []*stateGroup
 	byKey := map[[5]string]*stateGroup{}
 	for _, s := range states {
@@ -130,9 +130,9 @@ func groupStates(states []nodestate.NodeState) []*stateGroup {
 			key = [5]string{s.State, s.Reason}
 		}
 		switch s.State {
-		case nodestate.Up, nodestate.Booted:
+		case state.Up, state.Booted:
 			key[2] = s.Version + s.Wanted + s.Settings
-		case nodestate.Failed, nodestate.Stalled, nodestate.Booting:
+		case state.Failed, state.Stalled, state.Booting:
 			key[3] = s.Stage
 		}
 		g := byKey[key]
@@ -160,11 +160,11 @@ func compareStates(a, b string) int {
 func (g *stateGroup) text() string {
 	var list []string
 	switch g.State {
-	case nodestate.Up, nodestate.Booted:
+	case state.Up, state.Booted:
 		if text := versionText(g.Version, g.NodeState); text != "" {
 			list = append(list, "image version "+usualWords.Replace(text))
 		}
-	case nodestate.Failed, nodestate.Stalled, nodestate.Booting:
+	case state.Failed, state.Stalled, state.Booting:
 		stage := g.Stage
 		switch least, most := fmt.Sprintf("%.0f", g.least), fmt.Sprintf("%.0f", g.most); {
 		case g.most == 0:
@@ -189,7 +189,7 @@ func (g *stateGroup) text() string {
 
 // versionText returns the first characters of the ID of an image version, and of the wanted version of an outdated node.
 // For a node with its wanted version, it adds what the settings need.
-func versionText(id string, state nodestate.NodeState) string {
+func versionText(id string, state state.NodeState) string {
 	switch {
 	case id == "" && state.Settings == api.SettingsUnknown:
 		return "unknown"
@@ -240,7 +240,7 @@ func shorten(text string, room int) string {
 }
 
 // NodeStates prints the screen of luna node status.
-func (s *Screen) NodeStates(states []nodestate.NodeState, now time.Time) {
+func (s *Screen) NodeStates(states []state.NodeState, now time.Time) {
 	groups := groupStates(states)
 	s.line("%s", totalText(countStates(states)))
 	if len(groups) == 0 {
@@ -251,7 +251,7 @@ func (s *Screen) NodeStates(states []nodestate.NodeState, now time.Time) {
 	s.line("")
 	s.line("Only some states: luna node status failed,stalled")
 	s.line("One row per node: luna node list")
-	if first := groups[0]; compareStates(first.State, nodestate.Down) <= 0 {
+	if first := groups[0]; compareStates(first.State, state.Down) <= 0 {
 		s.line("Details:          luna node show %s", first.names[0])
 	}
 }

@@ -21,32 +21,32 @@ import (
 )
 
 // sampleStates returns the states of 500 nodes with several problems.
-func sampleStates() []nodestate.NodeState {
-	var states []nodestate.NodeState
-	add := func(first, last int, s nodestate.NodeState) {
+func sampleStates() []state.NodeState {
+	var states []state.NodeState
+	add := func(first, last int, s state.NodeState) {
 		for i := first; i <= last; i++ {
 			s.Name, s.Reason = fmt.Sprintf("node%03d", i), strings.ReplaceAll(s.Reason, "NODE", fmt.Sprint(i))
 			states = append(states, s)
 		}
 	}
 	ago := func(minutes float64) time.Time { return created.Add(-time.Duration(minutes * float64(time.Minute))) }
-	up := nodestate.NodeState{State: nodestate.Up, Up: true, Stage: "install.success", Version: "8facd5aaaaaaaaaa", Boot: ago(3000), Since: ago(2999)}
+	up := state.NodeState{State: state.Up, Up: true, Stage: "install.success", Version: "8facd5aaaaaaaaaa", Boot: ago(3000), Since: ago(2999)}
 	add(1, 180, up)
-	add(181, 189, nodestate.NodeState{State: nodestate.Failed, Stage: "install.partscript", Boot: ago(9), Since: ago(4), Reason: "wipefs: error: /dev/nvme0n1: No such file or directory\x1b[2J"})
+	add(181, 189, state.NodeState{State: state.Failed, Stage: "install.partscript", Boot: ago(9), Since: ago(4), Reason: "wipefs: error: /dev/nvme0n1: No such file or directory\x1b[2J"})
 	add(190, 200, up)
-	add(201, 206, nodestate.NodeState{State: nodestate.Stalled, Stage: "boot.address", Boot: ago(31), Since: ago(31), Reason: "the machine has an address, but no boot script for 31m0s"})
-	add(250, 250, nodestate.NodeState{State: nodestate.Failed, Stage: "install.request", Boot: ago(11), Since: ago(9), Reason: "needs 271 MiB of memory, the node has 166 MiB free"})
+	add(201, 206, state.NodeState{State: state.Stalled, Stage: "boot.address", Boot: ago(31), Since: ago(31), Reason: "the machine has an address, but no boot script for 31m0s"})
+	add(250, 250, state.NodeState{State: state.Failed, Stage: "install.request", Boot: ago(11), Since: ago(9), Reason: "needs 271 MiB of memory, the node has 166 MiB free"})
 	for _, i := range []int{207, 244, 302} {
-		add(i, i, nodestate.NodeState{State: nodestate.Looping, Up: true, Stage: "install.success", Boots: 7, Boot: ago(1), Since: ago(52), Reason: "7 boots, the previous boot ended at node.down"})
+		add(i, i, state.NodeState{State: state.Looping, Up: true, Stage: "install.success", Boots: 7, Boot: ago(1), Since: ago(52), Reason: "7 boots, the previous boot ended at node.down"})
 	}
 	for i := range 19 {
-		add(321+i, 321+i, nodestate.NodeState{State: nodestate.Booting, Stage: "install.download", Percent: float64(38 + i), Version: "8facd5aaaaaaaaaa", Boot: ago(1), Since: ago(1), Reported: ago(0.5)})
+		add(321+i, 321+i, state.NodeState{State: state.Booting, Stage: "install.download", Percent: float64(38 + i), Version: "8facd5aaaaaaaaaa", Boot: ago(1), Since: ago(1), Reported: ago(0.5)})
 	}
-	add(340, 340, nodestate.NodeState{State: nodestate.Booting, Stage: "install.download", Percent: 9, Version: "8facd5aaaaaaaaaa", Boot: ago(6), Since: ago(6), Reported: ago(5), Reason: "the download is 10 times slower than the median of the nodes"})
+	add(340, 340, state.NodeState{State: state.Booting, Stage: "install.download", Percent: 9, Version: "8facd5aaaaaaaaaa", Boot: ago(6), Since: ago(6), Reported: ago(5), Reason: "the download is 10 times slower than the median of the nodes"})
 	old := up
 	old.Version, old.Outdated, old.Wanted = "b6ab9aaaaaaaaaaa", true, "c7bc0bbbbbbbbbbb"
 	add(400, 400, old)
-	add(401, 401, nodestate.NodeState{State: nodestate.New, Reason: "the node has no MAC address"})
+	add(401, 401, state.NodeState{State: state.New, Reason: "the node has no MAC address"})
 	return states
 }
 
@@ -106,10 +106,10 @@ func TestScreens(t *testing.T) {
 		},
 	}
 	show := NewScreen(nil)
-	show.Node(n, nodestate.NodeState{Name: n.Name, State: nodestate.Failed, Since: n.Status.Time, Reason: "+ grub2-install; no such file"}, created)
+	show.Node(n, state.NodeState{Name: n.Name, State: state.Failed, Since: n.Status.Time, Reason: "+ grub2-install; no such file"}, created)
 	golden(t, "node_show", show.String())
 	show = NewScreen(nil)
-	show.Node(api.Node{Name: "node018", Group: "compute", OSImage: "compute"}, nodestate.NodeState{Name: "node018", State: nodestate.New}, created)
+	show.Node(api.Node{Name: "node018", Group: "compute", OSImage: "compute"}, state.NodeState{Name: "node018", State: state.New}, created)
 	golden(t, "node_show_new", show.String())
 
 	overview := NewScreen(nil)
@@ -117,8 +117,8 @@ func TestScreens(t *testing.T) {
 		Leader: "h1", Heads: []api.Head{{State: "alive"}, {State: "alive"}, {State: "failed"}}, Nodes: countStates(states),
 		Findings: finding.Each("head-failed", "h3: does not answer since 2026-01-02 15:04:05"),
 		Problems: []api.NodeProblem{
-			{Kind: nodestate.Failed, Stage: "install.partscript", Reason: "wipefs: error: /dev/nvme0n1: No such file or directory", Nodes: []string{"node181", "node182"}},
-			{Kind: nodestate.Looping, Reason: "7 boots, the previous boot ended at node.down", Nodes: []string{"node207"}},
+			{Kind: state.Failed, Stage: "install.partscript", Reason: "wipefs: error: /dev/nvme0n1: No such file or directory", Nodes: []string{"node181", "node182"}},
+			{Kind: state.Looping, Reason: "7 boots, the previous boot ended at node.down", Nodes: []string{"node207"}},
 			{Kind: api.ProblemIncomplete, Stage: "install.success", Reason: "the BMC is not set up: no answer", Nodes: []string{"node001"}},
 		},
 	}, 1, created)
@@ -137,24 +137,24 @@ func TestScreens(t *testing.T) {
 
 // TestEndOfBoot verifies when luna boot ends. Each list has the states of node001 in consecutive seconds.
 func TestEndOfBoot(t *testing.T) {
-	state := func(name string, boot int) nodestate.NodeState {
-		return nodestate.NodeState{Name: "node001", State: name, Up: name == nodestate.Up, Boot: created.Add(time.Duration(boot) * time.Second), Since: created}
+	nodeState := func(name string, boot int) state.NodeState {
+		return state.NodeState{Name: "node001", State: name, Up: name == state.Up, Boot: created.Add(time.Duration(boot) * time.Second), Since: created}
 	}
 	for name, tt := range map[string]struct {
 		since    time.Duration
 		selected bool
-		states   []nodestate.NodeState
+		states   []state.NodeState
 		end, up  bool
 	}{
-		"up":                           {0, true, []nodestate.NodeState{state(nodestate.Booting, 0), state(nodestate.Up, 0)}, true, true},
-		"up since an earlier boot":     {time.Minute, true, []nodestate.NodeState{state(nodestate.Up, -90)}, false, false},
-		"booting":                      {0, true, []nodestate.NodeState{state(nodestate.Booting, 0)}, false, false},
-		"off":                          {0, true, []nodestate.NodeState{state(nodestate.Down, -90)}, false, false},
-		"off and not selected":         {0, false, []nodestate.NodeState{state(nodestate.Down, -90)}, true, false},
-		"failed":                       {0, true, []nodestate.NodeState{state(nodestate.Failed, 0)}, true, false},
-		"the third boot of a day":      {0, true, []nodestate.NodeState{state(nodestate.Looping, 0), state(nodestate.Looping, 1)}, false, false},
-		"looping":                      {0, true, []nodestate.NodeState{state(nodestate.Looping, 0), state(nodestate.Looping, 1), state(nodestate.Looping, 2)}, true, false},
-		"installed, pings are blocked": {0, true, []nodestate.NodeState{state(nodestate.Booted, 0)}, false, false},
+		"up":                           {0, true, []state.NodeState{nodeState(state.Booting, 0), nodeState(state.Up, 0)}, true, true},
+		"up since an earlier boot":     {time.Minute, true, []state.NodeState{nodeState(state.Up, -90)}, false, false},
+		"booting":                      {0, true, []state.NodeState{nodeState(state.Booting, 0)}, false, false},
+		"off":                          {0, true, []state.NodeState{nodeState(state.Down, -90)}, false, false},
+		"off and not selected":         {0, false, []state.NodeState{nodeState(state.Down, -90)}, true, false},
+		"failed":                       {0, true, []state.NodeState{nodeState(state.Failed, 0)}, true, false},
+		"the third boot of a day":      {0, true, []state.NodeState{nodeState(state.Looping, 0), nodeState(state.Looping, 1)}, false, false},
+		"looping":                      {0, true, []state.NodeState{nodeState(state.Looping, 0), nodeState(state.Looping, 1), nodeState(state.Looping, 2)}, true, false},
+		"installed, pings are blocked": {0, true, []state.NodeState{nodeState(state.Booted, 0)}, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := &Boots{begin: created, selected: tt.selected, boots: map[string]time.Time{}, again: map[string]int{}}
@@ -163,7 +163,7 @@ func TestEndOfBoot(t *testing.T) {
 			}
 			now, end := created, false
 			for _, s := range tt.states {
-				end = v.Update([]nodestate.NodeState{s}, now)
+				end = v.Update([]state.NodeState{s}, now)
 				now = now.Add(time.Second)
 			}
 			if !tt.up { // a failure must last

@@ -108,7 +108,7 @@ func NetworkSettings(n api.Network) *Table {
 // GroupSettings returns the plain form of luna group show.
 func GroupSettings(g api.Group) *Table {
 	if Deref(g.PartScript) != inventory.Masked { // the default depends on the script
-		g.Root = new(bootpath.Root(g.GroupSettings))
+		g.Root = new(method.Root(g.GroupSettings))
 	}
 	t := Settings("group", g)
 	t.Add("Nodes", g.Nodes)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/terminal"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 //go:embed templates/status
@@ -80,7 +80,7 @@ func StatusText(s api.ClusterStatus, plain bool, columns int) string {
 	section("Duties", duties)
 	images := &Table{Header: []string{"Osimage", "Version", "Held by", "Missing on"}, plainNames: map[string]string{"Held by": "Stored on"}}
 	for _, i := range s.Images {
-		images.Add(i.Name, cmp.Or(i.Version, "none"), inventory.CompressHostlist(i.Heads), inventory.CompressHostlist(i.Missing))
+		images.Add(i.Name, cmp.Or(i.Version, "none"), hostlist.Compress(i.Heads), hostlist.Compress(i.Missing))
 	}
 	section("Images", images)
 	data.Release, data.Tables = release, tables.String()
@@ -122,7 +122,7 @@ const maxHostlist = 100
 // SomeNodes returns the nodes as a hostlist. A long hostlist is shortened to the first nodes and
 // the number of further nodes.
 func SomeNodes(nodes []string) string {
-	all := inventory.CompressHostlist(nodes)
+	all := hostlist.Compress(nodes)
 	if len(all) <= maxHostlist {
 		return all
 	}
@@ -132,7 +132,7 @@ func SomeNodes(nodes []string) string {
 	if len(nodes) <= shown+1 { // few nodes with long names
 		return all
 	}
-	return fmt.Sprintf("%s and %d more nodes", inventory.CompressHostlist(nodes[:shown]), len(nodes)-shown)
+	return fmt.Sprintf("%s and %d more nodes", hostlist.Compress(nodes[:shown]), len(nodes)-shown)
 }
 
 // releases returns the release of luna on the heads, and reports whether the heads run different

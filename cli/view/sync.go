@@ -5,12 +5,12 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/cli/terminal"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/filesync"
 )
 
 // SyncText returns the results of a sync. Nodes with the same result share an entry.
-func SyncText(results []nodesync.SyncResult, dryRun bool) string {
+func SyncText(results []filesync.SyncResult, dryRun bool) string {
 	var texts []string
 	nodes := map[string][]string{}
 	for _, r := range results {
@@ -22,12 +22,12 @@ func SyncText(results []nodesync.SyncResult, dryRun bool) string {
 	}
 	var b strings.Builder
 	for _, text := range texts {
-		b.WriteString(inventory.CompressHostlist(nodes[text]) + ": " + text)
+		b.WriteString(hostlist.Compress(nodes[text]) + ": " + text)
 	}
 	return b.String()
 }
 
-func syncResult(r nodesync.SyncResult, dryRun bool) string {
+func syncResult(r filesync.SyncResult, dryRun bool) string {
 	var b strings.Builder
 	line := func(indent int, text, detail string) {
 		if detail != "" {

@@ -53,12 +53,12 @@ func readEntry(archive *io.SectionReader, at int64) (entry, error) {
 }
 
 // with returns the entry with another content.
-func (e entry) with(content excerpt.Parts) excerpt.Parts {
+func (e entry) with(content sendfile.Parts) sendfile.Parts {
 	size := content.Size()
 	header := slices.Clone(e.header)
 	copy(header[fileSizeField:], fmt.Sprintf("%08X", size))
 	padding := make([]byte, padded(size)-size)
-	return excerpt.Join(excerpt.Bytes(header), content, excerpt.Bytes(padding))
+	return sendfile.Join(sendfile.Bytes(header), content, sendfile.Bytes(padding))
 }
 
 func padded(size int64) int64 { return (size + 3) &^ 3 }

@@ -29,7 +29,7 @@ type update struct {
 }
 
 // intelUpdates returns the updates for the named CPUs, in their order. The kernel selects the revision.
-func intelUpdates(file *io.SectionReader, names []string) (selected excerpt.Parts, _ error) {
+func intelUpdates(file *io.SectionReader, names []string) (selected sendfile.Parts, _ error) {
 	seen := map[update]bool{} // the files of several steppings can have the same update
 	for at := int64(0); at < file.Size(); {
 		u, err := readUpdate(io.NewSectionReader(file, at, file.Size()-at))

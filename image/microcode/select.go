@@ -25,7 +25,7 @@ func Select(initrd io.ReaderAt, size int64, cpus string) (io.Reader, int64) {
 }
 
 // Parts is like Select for an initrd in a section of a file, and returns parts of this file. It reads only headers.
-func Parts(initrd *io.SectionReader, cpus string) excerpt.Parts {
+func Parts(initrd *io.SectionReader, cpus string) sendfile.Parts {
 	whole := rangeOf(initrd, 0, initrd.Size())
 	if MeansAll(cpus) {
 		return whole
@@ -38,7 +38,7 @@ func Parts(initrd *io.SectionReader, cpus string) excerpt.Parts {
 }
 
 // selectParts keeps all entries of the archive, so Intel's file stays aligned. The kernel ignores an empty file.
-func selectParts(initrd *io.SectionReader, names []string) (selected excerpt.Parts, _ error) {
+func selectParts(initrd *io.SectionReader, names []string) (selected sendfile.Parts, _ error) {
 	for at := int64(0); ; {
 		e, err := readEntry(initrd, at)
 		if err != nil {
@@ -47,7 +47,7 @@ func selectParts(initrd *io.SectionReader, names []string) (selected excerpt.Par
 		kept := rangeOf(initrd, at, e.end-at)
 		switch {
 		case e.name == trailer:
-			return excerpt.Join(selected, rangeOf(initrd, at, initrd.Size()-at)), nil
+			return sendfile.Join(selected, rangeOf(initrd, at, initrd.Size()-at)), nil
 		case e.name == amdFile && !slices.Contains(names, AMD):
 			kept = e.with(nil)
 		case e.name == intelFile:
@@ -63,7 +63,7 @@ func selectParts(initrd *io.SectionReader, names []string) (selected excerpt.Par
 }
 
 // rangeOf converts a range of a section to a range of its file.
-func rangeOf(section *io.SectionReader, at, size int64) excerpt.Parts {
+func rangeOf(section *io.SectionReader, at, size int64) sendfile.Parts {
 	_, start, _ := section.Outer()
-	return excerpt.Range(start+at, size)
+	return sendfile.Range(start+at, size)
 }

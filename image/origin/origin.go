@@ -1,6 +1,6 @@
-// Package lineage decides whether a pack would take a change back, and whether a kernel fits a root file system.
+// Package origin decides whether a pack would take a change back, and whether a kernel fits a root file system.
 // The functions read no disk and no clock. agent/images/DESIGN.md describes the rules.
-package lineage
+package origin
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package lineage_test
+package origin_test
 
 import (
 	"net/netip"
@@ -20,12 +20,12 @@ type site struct {
 	t       *testing.T
 	format  int
 	now     time.Time
-	origins map[string]lineage.Origin
+	origins map[string]origin.Origin
 	late    inventory.Command
 }
 
 func newSite(t *testing.T, format int) *site {
-	s := &site{Machine: fsm.New(), t: t, format: format, now: time.Unix(1e9, 0), origins: map[string]lineage.Origin{}}
+	s := &site{Machine: fsm.New(), t: t, format: format, now: time.Unix(1e9, 0), origins: map[string]origin.Origin{}}
 	secret := strings.Repeat("ab", 32)
 	settings := kit.Settings("10.0.0.1")
 	settings.Replicas = 1
@@ -58,11 +58,11 @@ func (s *site) step(head, action, id string) string {
 	v, _ := inv.Version(id)
 	switch action {
 	case "unpack":
-		s.origins[head] = lineage.Unpacked(inv, v)
+		s.origins[head] = origin.Unpacked(inv, v)
 	case "grab":
-		s.origins[head] = lineage.Grabbed(inv, v, s.origins[head])
+		s.origins[head] = origin.Grabbed(inv, v, s.origins[head])
 	case "import":
-		s.origins[head] = lineage.Imported(inv, o, s.origins[head])
+		s.origins[head] = origin.Imported(inv, o, s.origins[head])
 	case "forget":
 		s.origins[head] = nil
 	case "upgrade":
@@ -77,18 +77,18 @@ func (s *site) step(head, action, id string) string {
 			return "refused"
 		}
 	default:
-		p := lineage.Pack{Inventory: inv, OSImage: o, Head: head, Origin: s.origins[head], BootOnly: strings.Contains(action, "boot"), Force: strings.Contains(action, "force")}
+		p := origin.Pack{Inventory: inv, OSImage: o, Head: head, Origin: s.origins[head], BootOnly: strings.Contains(action, "boot"), Force: strings.Contains(action, "force")}
 		return s.pack(p, id, !strings.Contains(action, "begin"))
 	}
 	return "ok"
 }
 
-func (s *site) pack(p lineage.Pack, id string, publish bool) string {
+func (s *site) pack(p origin.Pack, id string, publish bool) string {
 	if s.format == 8 { // versions have no serial, and their times decide
 		s.now = s.now.Add(time.Hour)
 		s.must(s.do(inventory.PublishVersion{OSImage: p.OSImage.Name, Head: p.Head, Version: inventory.ImageVersion{ID: id, Created: s.now}}))
 		v, _ := s.View().Version(id)
-		s.origins[p.Head] = lineage.Unpacked(s.View(), v)
+		s.origins[p.Head] = origin.Unpacked(s.View(), v)
 		return "ok"
 	}
 	s.now = s.now.Add(-time.Hour)

@@ -19,7 +19,7 @@ var ErrUnknownCard = errors.New("the small initrd has no driver for the network 
 // Parts returns the parts of a small initrd for a network card, with the microcode for the CPUs of a hardware report, or for all if cpus
 // is "". file was written by [Build]. busID is the value of the iPXE setting busid: the type of the bus, the vendor and the device, in hex
 // digits with colons. busID can also be a list of such values with commas, if the card that boots is one of several.
-func Parts(file *os.File, busID, cpus string) (excerpt.Parts, error) {
+func Parts(file *os.File, busID, cpus string) (sendfile.Parts, error) {
 	info, err := file.Stat()
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func Parts(file *os.File, busID, cpus string) (excerpt.Parts, error) {
 	if byName[microcodeEntry] != nil { // the files of earlier releases have no microcode
 		names = slices.Insert(names, 0, microcodeEntry)
 	}
-	var all excerpt.Parts
+	var all sendfile.Parts
 	for _, name := range names {
 		part := byName[name]
 		if part == nil {
@@ -61,20 +61,20 @@ func Parts(file *os.File, busID, cpus string) (excerpt.Parts, error) {
 		if err != nil {
 			return nil, err
 		}
-		all = excerpt.Join(all, selected)
+		all = sendfile.Join(all, selected)
 	}
 	return all, nil
 }
 
 // selectFrom returns what a machine with the CPUs needs from an archive of the file.
-func selectFrom(file *os.File, part *zip.File, cpus string) (excerpt.Parts, error) {
+func selectFrom(file *os.File, part *zip.File, cpus string) (sendfile.Parts, error) {
 	start, err := part.DataOffset()
 	if err != nil {
 		return nil, err
 	}
 	size := int64(part.CompressedSize64)
 	if part.Name != microcodeEntry {
-		return excerpt.Range(start, size), nil
+		return sendfile.Range(start, size), nil
 	}
 	return microcode.Parts(io.NewSectionReader(file, start, size), cpus), nil
 }

@@ -20,19 +20,19 @@ type content struct {
 type modelTree struct {
 	content
 	head   string
-	origin lineage.Origin
+	origin origin.Origin
 }
 
 type packs struct {
 	trees       []*modelTree
 	contents    map[string]content // of the versions
-	unpublished *lineage.Decision  // of a slow pack
+	unpublished *origin.Decision   // of a slow pack
 	// beforeUpgrade means that machines start the installer of release 0b8a2b7, whose disks later installers must protect.
 	beforeUpgrade bool
 }
 
-func kernelOf(build int) lineage.Kernel {
-	return lineage.Kernel{Version: fmt.Sprint("6.", build/2), SHA256: fmt.Sprintf("%064x", build), Modules: fmt.Sprint("build", build)}
+func kernelOf(build int) origin.Kernel {
+	return origin.Kernel{Version: fmt.Sprint("6.", build/2), SHA256: fmt.Sprintf("%064x", build), Modules: fmt.Sprint("build", build)}
 }
 
 func (w *world) firstPack() {
@@ -61,7 +61,7 @@ func (w *world) pack() {
 }
 
 // decide packs a tree with the steps of package agent/images. The clock of the head is wrong by hours.
-func (w *world) decide(tree *modelTree, part string, force bool) *lineage.Decision {
+func (w *world) decide(tree *modelTree, part string, force bool) *origin.Decision {
 	w.t.Logf("pack %s, force %v, of %+v", part, force, *tree)
 	inv := w.View()
 	o, exists := inv.OSImage("o")
@@ -90,9 +90,9 @@ func (w *world) decide(tree *modelTree, part string, force bool) *lineage.Decisi
 	v.TokenInInitrd = true
 	v.Kernel.SHA256 = kernelOf(c.kernel).SHA256
 	v.Modules = map[string]string{kernelOf(c.modules).Version: kernelOf(c.modules).Modules}
-	var d lineage.Decision
+	var d origin.Decision
 	if err == nil {
-		d, err = lineage.Pack{Inventory: inv, OSImage: o, Head: tree.head, Origin: tree.origin, BootOnly: part == "--boot", Force: force}.Decide(v)
+		d, err = origin.Pack{Inventory: inv, OSImage: o, Head: tree.head, Origin: tree.origin, BootOnly: part == "--boot", Force: force}.Decide(v)
 	}
 	if err != nil {
 		w.seen["pack refused"]++
@@ -104,7 +104,7 @@ func (w *world) decide(tree *modelTree, part string, force bool) *lineage.Decisi
 }
 
 // publish compares the version that nodes boot before and after a pack.
-func (w *world) publish(d *lineage.Decision) {
+func (w *world) publish(d *origin.Decision) {
 	o, exists := w.View().OSImage("o")
 	if !exists {
 		return
@@ -146,7 +146,7 @@ func (w *world) changeVersions() {
 	case "unpack":
 		tree := pick(w, w.trees...)
 		tree.content = w.contents[v.ID]
-		tree.origin = lineage.Unpacked(inv, v)
+		tree.origin = origin.Unpacked(inv, v)
 	case "rollback":
 		if r, err := inventory.RollbackOf(inv, "o", v.ID); err == nil {
 			_ = w.do(r.Command())

@@ -43,7 +43,7 @@ func (w *world) startHandler() {
 }
 
 func (w *world) recordOf(n *inventory.Node, r plan.Report) report {
-	s := nodestate.OfReport(w.View(), n, r)
+	s := state.OfReport(w.View(), n, r)
 	s.Time = w.now
 	return report{Name: n.Name, Status: s}
 }

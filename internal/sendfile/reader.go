@@ -1,4 +1,4 @@
-package excerpt
+package sendfile
 
 import (
 	"errors"
@@ -32,7 +32,7 @@ func (c content) ReadAt(b []byte, position int64) (done int, _ error) {
 	return done, nil
 }
 
-// unexpected keeps the end of a truncated file from looking like the end of the excerpt.
+// unexpected keeps the end of a truncated file from looking like the end of the content.
 func unexpected(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

@@ -1,4 +1,4 @@
-package excerpt
+package sendfile
 
 import (
 	"errors"
@@ -7,14 +7,14 @@ import (
 	"os"
 )
 
-// File is an excerpt of open files.
+// File is content from open files.
 type File struct {
 	*io.SectionReader
 	parts Parts
 	files []*os.File
 }
 
-// Open returns the excerpt of the files. The result owns the files and their positions.
+// Open returns the content from the files. The result owns the files and their positions.
 func (all Parts) Open(files ...*os.File) *File {
 	var readers []io.ReaderAt
 	for _, file := range files {

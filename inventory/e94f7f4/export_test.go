@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/cli"
 	_ "github.com/clustervision/luna/internal/isolated"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 func TestExportApplies(t *testing.T) {

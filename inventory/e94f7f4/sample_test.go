@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 func must(t *testing.T, err error) {

@@ -16,12 +16,12 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent"
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/image/artifact"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/backup"
 	"github.com/clustervision/luna/inventory/e94f7f4"
+	"github.com/clustervision/luna/test/agenttest"
 )
 
 // restored returns a head with the sample backup and the packed image.

@@ -1,4 +1,4 @@
-package nodesync
+package filesync
 
 import (
 	"bytes"
@@ -57,7 +57,7 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) 
 		secret                           bool
 	}
 	all := Setups{Nodes: make([]NodeSetup, 0, len(nodes)), Files: []SetupFile{}, Accounts: [][]SetupAccount{}}
-	renderer := render.New(inv)
+	renderer := templates.New(inv)
 	indexes := map[attributes]map[string]int{}
 	last := map[attributes]int{} // spares the hash of a long list that the previous node has too
 	size := 0
@@ -109,7 +109,7 @@ func heldReloads(inv *inventory.Inventory, n *inventory.Node, unrendered []strin
 		return nil
 	}
 	held := map[string]string{}
-	for _, f := range render.FilesOf(inv, n) {
+	for _, f := range templates.FilesOf(inv, n) {
 		if _, path := inventory.SplitFileName(f.Name); f.Reload != nil && slices.Contains(unrendered, path) {
 			held[*f.Reload] = path
 		}

@@ -1,4 +1,4 @@
-package nodesync
+package filesync
 
 import (
 	"encoding/json"
@@ -57,7 +57,7 @@ func TestCollect(t *testing.T) {
 		t.Fatalf("%d nodes, %d files, %d lists of accounts (%v)", len(received.Nodes), len(received.Files), len(received.Accounts), err)
 	}
 	for i, n := range received.Nodes[:4] {
-		want, _ := render.New(inv).Setup(all[i])
+		want, _ := templates.New(inv).Setup(all[i])
 		got, err := received.setup(n)
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Errorf("%s: %s%v", n.Name, diff, err)

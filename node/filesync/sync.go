@@ -1,6 +1,6 @@
-// Package nodesync gives running nodes their files and accounts over SSH. A node needs only sshd, a POSIX shell and coreutils.
+// Package filesync gives running nodes their files and accounts over SSH. A node needs only sshd, a POSIX shell and coreutils.
 // Package nodefiles has the rules, and this package runs their reads and writes in one shell on each node.
-package nodesync
+package filesync
 
 import (
 	"bytes"

@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/present"
+	"github.com/clustervision/luna/inventory/hostlist"
+	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -53,7 +54,7 @@ func Compare(inv *inventory.Inventory, nodes []*inventory.Node) []GroupHardware 
 		var machines []machine
 		var unreported []string
 		for n := range inv.NodesOf(g.ID) {
-			if r, ok := present.Hardware(inv, n); ok {
+			if r, ok := state.Hardware(inv, n); ok {
 				machines = append(machines, machine{name: n.Name, hardware: r.Hardware})
 			} else if selected[n.Name] {
 				unreported = append(unreported, n.Name)
@@ -61,7 +62,7 @@ func Compare(inv *inventory.Inventory, nodes []*inventory.Node) []GroupHardware 
 		}
 		result := compare(machines, selected)
 		result.Group = g.Name
-		result.Unreported = inventory.CompressHostlist(unreported)
+		result.Unreported = hostlist.Compress(unreported)
 		all = append(all, result)
 	}
 	slices.SortFunc(all, func(a, b GroupHardware) int { return strings.Compare(a.Group, b.Group) })
@@ -124,7 +125,7 @@ func differences(machines []machine, fact int, usual Fact, selected map[string]b
 	}
 	for _, key := range slices.Sorted(maps.Keys(found)) {
 		d := found[key]
-		d.Nodes = inventory.CompressHostlist(names[key])
+		d.Nodes = hostlist.Compress(names[key])
 		all = append(all, d)
 	}
 	return all

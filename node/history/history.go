@@ -1,6 +1,6 @@
-// Package boothistory has the rules of the state machine for the boots of a node: which requests belong to the same boot, and which
+// Package history has the rules of the state machine for the boots of a node: which requests belong to the same boot, and which
 // version the node has installed. A different result of any function needs a new format.
-package boothistory
+package history
 
 import (
 	"slices"

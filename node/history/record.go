@@ -1,4 +1,4 @@
-package boothistory
+package history
 
 import (
 	"slices"

@@ -1,4 +1,4 @@
-package boothistory
+package history
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -62,10 +63,10 @@ func Uses(inv *inventory.Inventory, nodes iter.Seq[*inventory.Node]) map[string]
 func (u Use) Pins() string {
 	var parts []string
 	if u.Groups != nil {
-		parts = append(parts, "group "+inventory.CompressHostlist(u.Groups))
+		parts = append(parts, "group "+hostlist.Compress(u.Groups))
 	}
 	if u.Nodes != nil {
-		parts = append(parts, "node "+inventory.CompressHostlist(u.Nodes))
+		parts = append(parts, "node "+hostlist.Compress(u.Nodes))
 	}
 	return strings.Join(parts, ", ")
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // NamesOne reports whether a selection names a single node. Only such a command reaches a node in maintenance. A group, a tag or
@@ -31,7 +32,7 @@ func (r Reasons) Add(node, reason string) bool {
 func (r Reasons) String() string {
 	var parts []string
 	for _, reason := range slices.Sorted(maps.Keys(r)) {
-		parts = append(parts, inventory.CompressHostlist(r[reason])+" ("+reason+")")
+		parts = append(parts, hostlist.Compress(r[reason])+" ("+reason+")")
 	}
 	return strings.Join(parts, ", ")
 }

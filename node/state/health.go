@@ -1,4 +1,4 @@
-package nodestate
+package state
 
 import (
 	"cmp"
@@ -8,7 +8,6 @@ import (
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/history"
-	"github.com/clustervision/luna/node/present"
 	"github.com/clustervision/luna/plan/problem"
 )
 
@@ -123,10 +122,10 @@ func incomplete(s *inventory.Status) (texts, topics string) {
 
 // IsRejected reports whether a redeployment has failed with the present boot of a node. The node may be up.
 func IsRejected(inv *inventory.Inventory, n *inventory.Node) bool {
-	failure := present.Failure(inv, n)
+	failure := Failure(inv, n)
 	if failure.Reason == "" {
 		return false
 	}
-	boots := boothistory.Boots(StatusOf(inv, n))
+	boots := history.Boots(StatusOf(inv, n))
 	return len(boots) == 0 || !boots[len(boots)-1].Start.After(failure.At)
 }

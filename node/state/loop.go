@@ -1,4 +1,4 @@
-package nodestate
+package state
 
 import (
 	"slices"
@@ -33,7 +33,7 @@ func NewLoops(inv *inventory.Inventory, now time.Time) *Loops {
 // Of returns the boots of the present loop of a node, or nil. The count begins again with each intended boot: after lpower, with a
 // new image version, after a change of the settings, and after a netboot entry.
 func (l *Loops) Of(n *inventory.Node, s *inventory.Status) []inventory.Boot {
-	boots := boothistory.Boots(s)
+	boots := history.Boots(s)
 	first := len(boots)
 	end := l.now
 	for first > 0 && end.Sub(boots[first-1].Start) <= loopTime && UpTime(boots[first-1], end) < Stable {
@@ -54,7 +54,7 @@ func (l *Loops) Of(n *inventory.Node, s *inventory.Status) []inventory.Boot {
 // mayBeByHand reports whether a person may have caused the boots: the system still comes up, and has ended at most loopBoots times
 // since it first did. The heads cannot tell the command reboot from a crash.
 func mayBeByHand(boots []inventory.Boot) bool {
-	isUp := func(b inventory.Boot) bool { return boothistory.Reached(b, inventory.StageUp) }
+	isUp := func(b inventory.Boot) bool { return history.Reached(b, inventory.StageUp) }
 	if !slices.ContainsFunc(boots[len(boots)-loopBoots:], isUp) {
 		return false
 	}
@@ -76,7 +76,7 @@ func (l *Loops) unintended(n *inventory.Node, s *inventory.Status, boots []inven
 		// The record of a restart is lost if its head fails.
 		isRedeployed := turn.Restart && b.Start.After(turn.Reported) && !before.Start.After(turn.Reported)
 		hasNewSettings := slices.ContainsFunc(s.Sent, func(sent inventory.Sent) bool { return !sent.Since.Before(b.Start) })
-		if b.Ordered || isRedeployed || isNewVersion || hasNewSettings || boothistory.IsNetboot(before) {
+		if b.Ordered || isRedeployed || isNewVersion || hasNewSettings || history.IsNetboot(before) {
 			return boots[i:]
 		}
 	}
@@ -94,7 +94,7 @@ func Configured(b inventory.Boot) time.Time {
 // hasEnded reports whether the system of the present boot has run clearly longer than the systems of the earlier boots.
 func (l *Loops) hasEnded(loop []inventory.Boot) bool {
 	present := loop[len(loop)-1]
-	if boothistory.Reached(present, inventory.StageDown) && present.Last() != inventory.StageUp {
+	if history.Reached(present, inventory.StageDown) && present.Last() != inventory.StageUp {
 		return false
 	}
 	runTime := func(b inventory.Boot, end time.Time) time.Duration {
@@ -103,7 +103,7 @@ func (l *Loops) hasEnded(loop []inventory.Boot) bool {
 		}
 		return 0
 	}
-	if boothistory.Reached(present, inventory.StageUp) {
+	if history.Reached(present, inventory.StageUp) {
 		runTime = UpTime
 	}
 	var longest time.Duration

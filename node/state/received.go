@@ -1,4 +1,4 @@
-package nodestate
+package state
 
 import (
 	"slices"
@@ -24,13 +24,13 @@ func LastSettings(b inventory.Boot) time.Time {
 // HasSetup reports whether the installer has come as far as the files and accounts.
 func HasSetup(b inventory.Boot) bool {
 	stages := []string{plan.StageSetNet, plan.StagePostScript, plan.StageHandOver, plan.StageSuccess}
-	return slices.ContainsFunc(stages, func(stage string) bool { return boothistory.Reached(b, stage) })
+	return slices.ContainsFunc(stages, func(stage string) bool { return history.Reached(b, stage) })
 }
 
 // LastInstallation returns the last boot that has installed a system.
 func LastInstallation(boots []inventory.Boot) (inventory.Boot, bool) {
 	for _, b := range slices.Backward(boots) {
-		if boothistory.Reached(b, plan.StageSuccess) {
+		if history.Reached(b, plan.StageSuccess) {
 			return b, true
 		}
 	}

@@ -1,4 +1,4 @@
-package nodestate
+package state
 
 import (
 	"slices"
@@ -14,19 +14,19 @@ func Version(n *inventory.Node, s *inventory.Status) string {
 	if s.Restored {
 		return ""
 	}
-	return boothistory.Version(n, s)
+	return history.Version(n, s)
 }
 
 // HasSystem reports whether a node has received a kernel from Luna for its present boot, or boots a system that Luna has installed.
 func HasSystem(n *inventory.Node, s *inventory.Status) bool {
-	return boothistory.Version(n, s) != "" || isInstalling(s)
+	return history.Version(n, s) != "" || isInstalling(s)
 }
 
 // isInstalling reports whether a node is between its boot script and the end of its installation.
 func isInstalling(s *inventory.Status) bool {
 	isRefused := s.Stage == inventory.StageRequest && s.Failed
 	hasScript := s.Stage != inventory.StageAddress && s.Stage != StageMACAssigned && !isRefused
-	return hasScript && !s.MayRun() && boothistory.Netboot(s) == ""
+	return hasScript && !s.MayRun() && history.Netboot(s) == ""
 }
 
 // SentTo returns the settings of the system that a node boots or runs.
@@ -38,10 +38,10 @@ func SentTo(n *inventory.Node, s *inventory.Status) (inventory.Sent, bool) {
 		return inventory.Sent{}, false
 	}
 	for _, b := range slices.Backward(s.Boots) {
-		if boothistory.Reached(b, plan.StageSuccess) {
+		if history.Reached(b, plan.StageSuccess) {
 			return sentIn(b, s, s.FinishedBoots-1)
 		}
-		if boothistory.Reached(b, plan.StageFound) { // the disks have a system whose installation no head has recorded
+		if history.Reached(b, plan.StageFound) { // the disks have a system whose installation no head has recorded
 			return inventory.Sent{}, false
 		}
 	}

@@ -1,4 +1,4 @@
-package nodestate
+package state
 
 import (
 	"cmp"
@@ -36,7 +36,7 @@ func stageTimeout(stage string) time.Duration {
 // firmware returns to the network.
 func (r *Review) stalledLocally(n *inventory.Node, s *inventory.Status) string {
 	silent := r.now.Sub(s.Time)
-	if boots := boothistory.Boots(s); len(boots) > 0 && silent < FirmwareTime {
+	if boots := history.Boots(s); len(boots) > 0 && silent < FirmwareTime {
 		if b := boots[len(boots)-1]; ReturnsToNetwork(b) {
 			return "sent to its own disk, but the machine has returned to the network for " + inWords(r.now.Sub(b.Start))
 		}
@@ -48,7 +48,7 @@ func (r *Review) stalledLocally(n *inventory.Node, s *inventory.Status) string {
 }
 
 // ReturnsToNetwork reports whether the requests of a local boot have lasted longer than the network entries of a firmware take.
-func ReturnsToNetwork(b inventory.Boot) bool { return boothistory.End(b).Sub(b.Start) > FirmwareTime }
+func ReturnsToNetwork(b inventory.Boot) bool { return history.End(b).Sub(b.Start) > FirmwareTime }
 
 // inWords returns a duration in minutes or hours.
 func inWords(d time.Duration) string {

@@ -1,4 +1,4 @@
-package nodestate
+package state
 
 import (
 	"cmp"
@@ -9,7 +9,6 @@ import (
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/history"
-	"github.com/clustervision/luna/node/present"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -63,7 +62,7 @@ type Review struct {
 	now      time.Time
 	loops    *Loops
 	progress map[string]Progress // of running downloads
-	wanted   boothistory.Wanted
+	wanted   history.Wanted
 	pings    map[inventory.ID]bool // results of answersPings
 	speeds   map[string]float64    // median speed of the downloads of the last hour, by image version
 }
@@ -72,7 +71,7 @@ type Review struct {
 func NewReview(inv *inventory.Inventory, now time.Time, progress map[string]Progress) *Review {
 	return &Review{
 		inv: inv, now: now, progress: progress, loops: NewLoops(inv, now),
-		wanted: boothistory.NewWanted(inv), pings: map[inventory.ID]bool{},
+		wanted: history.NewWanted(inv), pings: map[inventory.ID]bool{},
 	}
 }
 
@@ -88,7 +87,7 @@ func StatusOf(inv *inventory.Inventory, n *inventory.Node) *inventory.Status {
 // machine before. Answers that went on after the new MAC address may be from a machine that has only changed its card.
 func (r *Review) endedWithEarlierMachine(n *inventory.Node, s *inventory.Status) bool {
 	const noticed = 5 * time.Minute // the heads notice the silence within this time
-	return s.Stage == "" && present.HadOtherMachine(r.inv, n) && present.PrecedesMachine(r.inv, n, s.UpSince.Add(-noticed))
+	return s.Stage == "" && HadOtherMachine(r.inv, n) && PrecedesMachine(r.inv, n, s.UpSince.Add(-noticed))
 }
 
 // State returns the state of a node.
@@ -111,7 +110,7 @@ func (r *Review) State(n *inventory.Node) NodeState {
 	if s.Stage == plan.StageDownload {
 		state.Percent = progress.Percent
 	}
-	if boots := boothistory.Boots(s); len(boots) > 0 {
+	if boots := history.Boots(s); len(boots) > 0 {
 		state.Boot = boots[len(boots)-1].Start
 	}
 	set := func(name string, since time.Time, reason string) {
@@ -120,7 +119,7 @@ func (r *Review) State(n *inventory.Node) NodeState {
 		state.Reason = OneLine(reason)
 	}
 	boots := r.loops.Of(n, s)
-	isLocal := boothistory.InLocalBoot(n, s)
+	isLocal := history.InLocalBoot(n, s)
 	stalled := r.stalled(n, s)
 	if isLocal {
 		stalled = r.stalledLocally(n, s)
@@ -134,9 +133,9 @@ func (r *Review) State(n *inventory.Node) NodeState {
 		state.Up = false
 	case s.Failed:
 		set(Failed, s.Time, cmp.Or(inventory.LastLine(s.Message), "no reason was given"))
-	case boothistory.Netboot(s) != "":
+	case history.Netboot(s) != "":
 		set(Netboot, s.Time, s.Message)
-		state.Netboot = boothistory.Netboot(s)
+		state.Netboot = history.Netboot(s)
 	case len(boots) > 0:
 		set(Looping, boots[0].Start, fmt.Sprintf("%d boots, the previous boot ended at %s", len(boots), LastStage(boots[len(boots)-2])))
 		state.Boots = len(boots)

@@ -1,4 +1,4 @@
-package nodestate
+package state
 
 import (
 	"testing"
@@ -43,7 +43,7 @@ func after(reports ...string) *inventory.Status {
 		if name == "script" {
 			sent = append([]inventory.Sent{{Boot: s.FinishedBoots, At: at}}, sent...)
 		}
-		s = boothistory.RecordInAnyOrder(testNode, s, r)
+		s = history.RecordInAnyOrder(testNode, s, r)
 		s.Node = testNode.ID
 		s.Sent = sent
 	}

@@ -1,4 +1,4 @@
-package render
+package templates
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // This file has the data of templates. Users write the exported names, so a name never changes: see
@@ -160,7 +161,7 @@ func (s *site) listNodes() []*Node {
 }
 
 func inNaturalOrder(nodes []*Node) []*Node {
-	slices.SortFunc(nodes, func(a, b *Node) int { return inventory.Natural(a.Name, b.Name) })
+	slices.SortFunc(nodes, func(a, b *Node) int { return hostlist.Natural(a.Name, b.Name) })
 	return nodes
 }
 

@@ -1,4 +1,4 @@
-package render
+package templates
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 var errTooLarge = fmt.Errorf("the result has more than %d MiB", maxOutput>>20)
@@ -19,7 +20,7 @@ var errTooLarge = fmt.Errorf("the result has more than %d MiB", maxOutput>>20)
 // allocation, because a loop can double a text in each round.
 func (s *site) functions() template.FuncMap {
 	return template.FuncMap{
-		"nodes": s.selected, "hostlist": hostlist, "knownhosts": s.knownHosts, "join": join, "has": has, "replace": replace, "split": split,
+		"nodes": s.selected, "hostlist": hostlistOf, "knownhosts": s.knownHosts, "join": join, "has": has, "replace": replace, "split": split,
 		"lower": strings.ToLower, "upper": strings.ToUpper,
 		"add": arithmetic(func(a, b int) int { return a + b }), "mul": arithmetic(func(a, b int) int { return a * b }),
 		"printf": printf, "print": limited(fmt.Sprint), "println": limited(fmt.Sprintln),
@@ -60,9 +61,9 @@ func texts(list any) ([]string, error) {
 	return all, nil
 }
 
-func hostlist(list any) (string, error) {
+func hostlistOf(list any) (string, error) {
 	names, err := texts(list)
-	return inventory.CompressHostlist(names), err
+	return hostlist.Compress(names), err
 }
 
 func join(separator string, list any) (string, error) {
@@ -75,7 +76,7 @@ func join(separator string, list any) (string, error) {
 
 func has(element string, list any) (bool, error) {
 	if nodes, ok := list.([]*Node); ok { // each list of nodes is in natural order
-		_, found := slices.BinarySearchFunc(nodes, element, func(n *Node, name string) int { return inventory.Natural(n.Name, name) })
+		_, found := slices.BinarySearchFunc(nodes, element, func(n *Node, name string) int { return hostlist.Natural(n.Name, name) })
 		return found, nil
 	}
 	all, err := texts(list)

@@ -1,8 +1,8 @@
-// Package render computes the files and the accounts of nodes from the inventory.
+// Package templates computes the files and the accounts of nodes from the inventory.
 //
 // Heads render on request, so a result is never outdated. A Renderer keeps the parts of results that are the same for
 // many nodes: see template.go.
-package render
+package templates
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package render
+package templates
 
 import (
 	"bytes"
@@ -398,8 +398,8 @@ var errorRE = lazyregexp.New(`(?s)^template: ` + mainName + `:([0-9]+)(?::[0-9]+
 
 // reasons translates the parts of errors that name Go types.
 var reasons = strings.NewReplacer(
-	"map has no entry for key", "nothing has the name", "can't evaluate field", "there is no field", "in type *render.Data", "in the template's data",
-	"in type *render.", "in a ", "in type render.", "in a ", "in type ", "in ", "started at "+mainName+":", "started in line ",
+	"map has no entry for key", "nothing has the name", "can't evaluate field", "there is no field", "in type *templates.Data", "in the template's data",
+	"in type *templates.", "in a ", "in type templates.", "in a ", "in type ", "in ", "started at "+mainName+":", "started in line ",
 )
 
 // fieldsHint returns the end of an error about a missing field, or "".

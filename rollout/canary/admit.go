@@ -143,7 +143,7 @@ func lacksTest(own TurnObstacle, state State) bool {
 func (o TurnObstacle) hasFailed() bool { return o.Failure != "" }
 
 // isProvenFor reports whether canaries have returned with everything that a node would get, and with everything that it can lose.
-func (l *Ledger) isProvenFor(t inventory.Trial, f Facts, h nodestate.Health, r TurnRequest) bool {
+func (l *Ledger) isProvenFor(t inventory.Trial, f Facts, h state.Health, r TurnRequest) bool {
 	hasAdmitted := r.Keys != "" && l.attempt(f.ID).Keys == r.Keys
 	if hasAdmitted && !f.State.Up { // the rollout cannot log in now, but will demand it
 		h.SSH = true
@@ -159,12 +159,12 @@ func (l *Ledger) isProvenFor(t inventory.Trial, f Facts, h nodestate.Health, r T
 	if l.onlyListChanged(t.LogEntry) {
 		return true
 	}
-	digest := nodeconfig.Of(l.inv).Group(f.Group)
+	digest := outdated.Of(l.inv).Group(f.Group)
 	return slices.Contains(t.Groups, digest) || (f.Change == changesLists && slices.Contains(t.Groups, listsOf(digest)))
 }
 
 // covers reports whether canaries have passed all tests that a node has to pass.
-func covers(t inventory.Trial, h nodestate.Health, r TurnRequest) bool {
+func covers(t inventory.Trial, h state.Health, r TurnRequest) bool {
 	isUntried := func(test string) bool { return !slices.Contains(t.Checks, test) }
 	hasSSH := t.SSH || !h.SSH
 	hasNoNewProblem := h.NewProblem(t.Problems) == ""
@@ -216,8 +216,8 @@ func noKexec(t inventory.Trial, running string) string {
 
 // healthBefore returns what a node must not lose in its turn. What it had earlier counts only if a peer shows that the machine of the
 // administrator has a route and a key.
-func healthBefore(a inventory.Attempt, w TurnWish, f Facts) nodestate.Health {
-	h := nodestate.Health{Problems: a.Problems, Interfaces: w.Interfaces}
+func healthBefore(a inventory.Attempt, w TurnWish, f Facts) state.Health {
+	h := state.Health{Problems: a.Problems, Interfaces: w.Interfaces}
 	wasLockedOut := a.Failure.Check == TestLogin
 	h.Login = w.Login || (a.Login && w.PeerLogin) || wasLockedOut
 	if storedState(a).MayBeBroken() {
@@ -226,8 +226,8 @@ func healthBefore(a inventory.Attempt, w TurnWish, f Facts) nodestate.Health {
 		return h
 	}
 	h.SSH = w.SSH || (a.SSH && w.PeerSSH)
-	if w.Restart && !nodestate.NeedsHead(f.State) {
-		h.Problems = nodestate.SetupProblems(f.State)
+	if w.Restart && !state.NeedsHead(f.State) {
+		h.Problems = state.SetupProblems(f.State)
 	}
 	return h
 }
@@ -257,8 +257,8 @@ func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 	return turn
 }
 
-func healthOf(a inventory.Attempt) nodestate.Health {
-	return nodestate.Health{SSH: a.SSH, Login: a.Login, Problems: a.Problems, Interfaces: a.Interfaces}
+func healthOf(a inventory.Attempt) state.Health {
+	return state.Health{SSH: a.SSH, Login: a.Login, Problems: a.Problems, Interfaces: a.Interfaces}
 }
 
 // newAttempt returns the record of a turn that begins now. An earlier failure stays until the node is healthy.
@@ -336,7 +336,7 @@ func (l *Ledger) assumeReturn(r TurnRequest, turn Turn) {
 	f, _ := l.facts(turn.Node)
 	a := l.attempt(f.ID)
 	a.Problems = nil
-	f.Need = nodeconfig.Current
+	f.Need = outdated.Current
 	l.prove(a.System, a, f, r, TurnResult{SSH: true, Login: true, Kexec: turn.Kexec})
 	if l.isDraft(f) && !f.Local {
 		l.promote(inventory.Attempt{Rollout: r.Rollout}, f)

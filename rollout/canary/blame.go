@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
-	"github.com/clustervision/luna/rollout/reach"
+	"github.com/clustervision/luna/rollout/outdated"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 func (l *Ledger) recordFailure(a inventory.Attempt, f Facts, r TurnRequest, result TurnResult) inventory.Attempt {
 	earlierChanges := a.Failure.Changes
 	a.Failure = inventory.Failure{
-		System: failedSystem(a, f, result), Reason: cmp.Or(nodestate.OneLine(result.Reason), "no reason was given"), Check: r.failedTest(result),
+		System: failedSystem(a, f, result), Reason: cmp.Or(state.OneLine(result.Reason), "no reason was given"), Check: r.failedTest(result),
 		At: l.Now, Since: cmp.Or(a.Failure.Since, l.Now), Reported: f.State.Reported, Group: f.Group, Own: f.Sent.Own,
 	}
 	a.Failure.NoBoot = isOwnBoot(a, result) && !hasReported(a, f) && !result.Kexec
@@ -83,7 +83,7 @@ func failedSystem(a inventory.Attempt, f Facts, result TurnResult) inventory.Sys
 		}
 		return a.System
 	}
-	if cmp.Or(f.State.Version, f.Sent.Version) == f.Wanted.Version && !nodestate.IsInFirmware(f.State) {
+	if cmp.Or(f.State.Version, f.Sent.Version) == f.Wanted.Version && !state.IsInFirmware(f.State) {
 		return f.Wanted // also with older settings: the node keeps its place, and tries again
 	}
 	return inventory.System{}
@@ -174,12 +174,12 @@ func (l *Ledger) nameChanges(f Facts, earlier string) string {
 		return earlier
 	}
 	names := slices.DeleteFunc(strings.Split(earlier, separator), func(name string) bool { return name == "" })
-	for _, name := range reach.Names(l.inv, n, before.At, f.Sent.At, reach.Boot, reach.Files, reach.Accounts) {
+	for _, name := range outdated.Names(l.inv, n, before.At, f.Sent.At, outdated.Boot, outdated.Files, outdated.Accounts) {
 		if !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
-	return nodestate.OneLine(strings.Join(names, separator))
+	return state.OneLine(strings.Join(names, separator))
 }
 
 // workedBefore reports whether the settings of a system have passed with another version.
@@ -202,7 +202,7 @@ type groupVersion struct {
 func countRunners(inv *inventory.Inventory) map[groupVersion]int {
 	counts := map[groupVersion]int{}
 	for n := range inv.Nodes() {
-		if version := boothistory.RanWell(inv, n); version != "" {
+		if version := history.RanWell(inv, n); version != "" {
 			counts[groupVersion{n.Group, version}]++
 		}
 	}

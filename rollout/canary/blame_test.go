@@ -45,7 +45,7 @@ func (s *site) rollBack() {
 
 func (s *site) switchOffAll() {
 	for n := range s.machine.View().Nodes() {
-		s.do(inventory.RecordStatus{Statuses: nodestate.SwitchOff(n, s.now)})
+		s.do(inventory.RecordStatus{Statuses: state.SwitchOff(n, s.now)})
 	}
 }
 
@@ -64,7 +64,7 @@ var failures = map[string]func(s *site){
 		s.expect("222", "")
 	},
 	"a new machine has not failed, but the version stays withheld": func(s *site) {
-		isRejected := func() bool { return nodestate.IsRejected(s.machine.View(), s.node("n1")) }
+		isRejected := func() bool { return state.IsRejected(s.machine.View(), s.node("n1")) }
 		s.apply(`{"nodes": {"n1": {"mac": "52:54:00:00:00:01"}}}`)
 		s.pack("compute")
 		s.loseSSH("", "n1")
@@ -202,7 +202,7 @@ var failures = map[string]func(s *site){
 	"a machine that has not begun its boot does not get the failed version later": func(s *site) {
 		s.pack("compute")
 		s.begin("n5")
-		s.do(inventory.RecordStatus{Statuses: nodestate.Restart{At: s.now}.Records(s.machine.View(), s.node("n5"))})
+		s.do(inventory.RecordStatus{Statuses: state.Restart{At: s.now}.Records(s.machine.View(), s.node("n5"))})
 		s.end(TurnResult{Node: "n5", Outcome: OutcomeFailed, Reason: "no boot"})
 		s.expect("222", "")
 		s.now = s.now.Add(time.Hour)
@@ -213,7 +213,7 @@ var failures = map[string]func(s *site){
 		s.apply(`{"nodes": {"n5": {"mac": "52:54:00:00:00:05"}}}`)
 		s.pack("compute")
 		s.begin("n5")
-		s.do(inventory.RecordStatus{Statuses: nodestate.Restart{At: s.now}.Records(s.machine.View(), s.node("n5"))})
+		s.do(inventory.RecordStatus{Statuses: state.Restart{At: s.now}.Records(s.machine.View(), s.node("n5"))})
 		s.end(TurnResult{Node: "n5", Outcome: OutcomeFailed, Reason: "no boot"})
 		s.now = s.now.Add(time.Minute)
 		s.apply(`{"nodes": {"n5": {"mac": "52:54:00:00:00:06"}}}`)

@@ -18,7 +18,7 @@ type blocker struct {
 func (l *Ledger) blockers(f Facts) (all []blocker) {
 	p := l.proof(f.Wanted.Version)
 	hasGroupSettings := func(t inventory.Trial) bool {
-		return nodeconfig.GroupPart(t.Settings) == nodeconfig.GroupPart(f.Wanted.Settings)
+		return outdated.GroupPart(t.Settings) == outdated.GroupPart(f.Wanted.Settings)
 	}
 	isVersionProven := IsProven(*p)
 	isGroupProven := slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return hasGroupSettings(t) && hasPassed(t) })

@@ -65,7 +65,7 @@ func sentTo(inv *inventory.Inventory, name string) (script, plan, files string) 
 	n, _ := inv.Node(name)
 	heads := boot.Site{Inventory: inv}
 	p, err := heads.Plan(n, "")
-	setup, _ := render.New(inv).Setup(n)
+	setup, _ := templates.New(inv).Setup(n)
 	text := func(v any) string {
 		b, _ := json.Marshal(v)
 		return string(b)
@@ -152,19 +152,19 @@ func checkChange(before, after *site, name, document string) int {
 	inv := after.machine.View()
 	oldScript, oldPlan, oldFiles := sentTo(before.machine.View(), name)
 	script, plan, files := sentTo(inv, name)
-	need := nodeconfig.Compare(inv).Need(after.node(name))
+	need := outdated.Compare(inv).Need(after.node(name))
 	verdict := after.verdict(name)
 	_, hasEntry := inv.NextNetboot(after.node(name))
 	switch {
 	case hasEntry: // rollouts skip the node
-		if need != nodeconfig.Current {
+		if need != outdated.Current {
 			t.Errorf("%s: %s needs %q, which no rollout would give it", document, name, need)
 		}
 	case inv.BootsLocally(after.node(name)): // installs nothing
 	case script == oldScript && plan == oldPlan && files == oldFiles:
 		// The boot script for GRUB and the plan for a later version can differ, too.
 		isElsewhere := strings.Contains(document, "secureboot")
-		if need != nodeconfig.Current || (verdict != "batch" && !isElsewhere) {
+		if need != outdated.Current || (verdict != "batch" && !isElsewhere) {
 			t.Errorf("%s: %s gets the same as before, but needs %q as %s", document, name, need, verdict)
 		}
 		return 0
@@ -174,7 +174,7 @@ func checkChange(before, after *site, name, document string) int {
 		if need != "" {
 			t.Errorf("%s: the new machine of %s has not booted, but needs %q", document, name, need)
 		}
-	case files != oldFiles && !slices.Contains([]nodeconfig.Need{nodeconfig.Sync, nodeconfig.Restart}, need):
+	case files != oldFiles && !slices.Contains([]outdated.Need{outdated.Sync, outdated.Restart}, need):
 		t.Errorf("%s: %s gets other files, but needs %q", document, name, need)
 	}
 	return 1
@@ -189,7 +189,7 @@ func TestListOfNodesNeedsOnlyASync(t *testing.T) {
 	} {
 		s.do(change)
 		for _, name := range []string{"x", "other"} {
-			if need := nodeconfig.Compare(s.machine.View()).Need(s.node(name)); need != nodeconfig.Sync || s.verdict(name) != "batch" {
+			if need := outdated.Compare(s.machine.View()).Need(s.node(name)); need != outdated.Sync || s.verdict(name) != "batch" {
 				t.Errorf("%s needs %q as %s", name, need, s.verdict(name))
 			}
 		}

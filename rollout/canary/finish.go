@@ -19,7 +19,7 @@ func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 	a := l.attempt(f.ID)
 	if a.Rollout != r.Rollout { // the test of a current node needs no turn
 		hasPassed := result.Outcome == OutcomeHealthy && !result.Restarted
-		hasLostCard := len(common(a.Interfaces, nodesync.MissingCards(l.inv, f.ID))) > 0 // which a rollout without a login cannot see
+		hasLostCard := len(common(a.Interfaces, filesync.MissingCards(l.inv, f.ID))) > 0 // which a rollout without a login cannot see
 		if hasPassed && !hasLostCard && l.move(f, passTest, a) {
 			l.forgetBatchFailure(a.Failure.System, f.ID)
 		}
@@ -85,7 +85,7 @@ func (l *Ledger) recordReturn(a inventory.Attempt, f Facts, r TurnRequest, resul
 	if result.Login {
 		a.Keys = r.Keys
 	}
-	a.Problems = nodestate.SetupProblems(f.State)
+	a.Problems = state.SetupProblems(f.State)
 	wasCanary := canaryIn(l.trial(a.System), a.Node) != nil
 	l.release(a)
 	loaded, isKnown := loadedSystem(a, f)
@@ -133,10 +133,10 @@ func (l *Ledger) proveValues(t *inventory.Trial, a inventory.Attempt, f Facts) {
 	if !hasTriedOnlyLists && !l.onlyListChanged(t.LogEntry) { // otherwise each node of a batch would change the record
 		t.LogEntry = max(t.LogEntry, lastEntry(l.inv, a.Began))
 	}
-	if f.Need != nodeconfig.Current {
+	if f.Need != outdated.Current {
 		return
 	}
-	digest := nodeconfig.Of(l.inv).Group(f.Group)
+	digest := outdated.Of(l.inv).Group(f.Group)
 	if digest == "" || slices.Contains(t.Groups, digest) {
 		return
 	}
@@ -198,7 +198,7 @@ func (l *Ledger) deleteCanaries(s inventory.System, condition func(inventory.Can
 func (l *Ledger) refuseKexec(a inventory.Attempt, result TurnResult) {
 	t := l.editTrial(a.System)
 	isOneVersion := t.NoKexec == "" || t.NoKexecFrom == a.From
-	t.NoKexec = nodestate.OneLine("it has failed on the canary " + result.Node + ": " + result.NoKexec)
+	t.NoKexec = state.OneLine("it has failed on the canary " + result.Node + ": " + result.NoKexec)
 	t.NoKexecFrom = ""
 	if !result.Kexec && isOneVersion { // the cause is probably in the old system
 		t.NoKexecFrom = a.From
@@ -218,6 +218,6 @@ func (l *Ledger) overrule(f Facts) {
 	}
 	last := l.attempt(f.ID)
 	accepted := inventory.Attempt{Node: f.ID, Revision: last.Revision, Seen: l.Now, Healthy: last.Healthy}
-	accepted.Problems = nodestate.SetupProblems(f.State)
+	accepted.Problems = state.SetupProblems(f.State)
 	l.move(f, overrule, accepted)
 }

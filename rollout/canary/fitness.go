@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/present"
 	"github.com/clustervision/luna/node/state"
 )
 
@@ -20,13 +19,13 @@ func (l *Ledger) isUnwell(w TurnWish, f Facts) bool {
 		return true
 	case l.isDamaged(a):
 		return false
-	case stillFailsTest, f.State.State == nodestate.Looping:
+	case stillFailsTest, f.State.State == state.Looping:
 		return true
-	case f.State.State == nodestate.Off:
+	case f.State.State == state.Off:
 		return !f.RanWell
 	}
 	h := healthBefore(a, w, f)
-	runs := w.SSH || f.State.State == nodestate.Up || f.State.State == nodestate.Booted
+	runs := w.SSH || f.State.State == state.Up || f.State.State == state.Booted
 	lacksSSH := (h.SSH || w.PeerSSH) && !w.SSH
 	lacksLogin := h.Login && !w.Login
 	return !runs || lacksSSH || lacksLogin
@@ -78,11 +77,11 @@ func (l *Ledger) isDead(c inventory.Canary) bool {
 	if !exists || !c.Failure.NoBoot || l.attempt(c.Node).Open {
 		return false
 	}
-	if present.PrecedesMachine(l.inv, n, c.Since) {
+	if state.PrecedesMachine(l.inv, n, c.Since) {
 		return true
 	}
 	s, ok := l.inv.Status(c.Node)
-	return ok && s.Time.Equal(c.Failure.Reported) && nodestate.HasMissedStart(s, l.Now)
+	return ok && s.Time.Equal(c.Failure.Reported) && state.HasMissedStart(s, l.Now)
 }
 
 // dueWishes returns the wishes that may get a turn now. Unwell nodes wait until no other node is left, unless the others wait for

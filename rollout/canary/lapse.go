@@ -76,13 +76,13 @@ func troubleOf(a inventory.Attempt, f Facts, now time.Time) string {
 	if loaded, ok := loadedSystem(a, f); !ok || loaded != a.System {
 		return ""
 	}
-	phase, reason := nodestate.PhaseOf(f.State, a.Reported, false)
+	phase, reason := state.PhaseOf(f.State, a.Reported, false)
 	// After a kexec, only a boot through the firmware could show whether the kernel is at fault.
-	lacksInstaller := phase == nodestate.NoInstaller && now.Sub(a.Began) >= installerTime && !a.Kexec
-	if phase == nodestate.Troubled || lacksInstaller {
+	lacksInstaller := phase == state.NoInstaller && now.Sub(a.Began) >= installerTime && !a.Kexec
+	if phase == state.Troubled || lacksInstaller {
 		return reason
 	}
-	if lack, isFinal := healthOf(a).Lack(f.State, f.State.Up); phase == nodestate.Installed && isFinal {
+	if lack, isFinal := healthOf(a).Lack(f.State, f.State.Up); phase == state.Installed && isFinal {
 		return lack
 	}
 	return ""

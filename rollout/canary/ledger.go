@@ -31,7 +31,7 @@ const (
 type Facts struct {
 	ID         inventory.ID
 	Group      inventory.ID
-	State      nodestate.NodeState
+	State      state.NodeState
 	Local      bool // the next boot is from the disk, and installs nothing
 	ByFirmware bool // the firmware has begun the present boot, and not a kexec
 	RanWell    bool // the last boot has brought the node up
@@ -46,7 +46,7 @@ type Facts struct {
 	IsTargetDraft bool
 
 	Sent     inventory.Sent // the settings of the present boot; zero if they are unknown
-	Need     nodeconfig.Need
+	Need     outdated.Need
 	Change   string // what a restart would change besides the version: see the constants
 	Exact    bool   // the present boot has the wanted system, or will get it
 	Restored string // the version that the node ran at the time of a restored backup
@@ -137,10 +137,10 @@ func (l *Ledger) changes() (inventory.RecordRollout, error) {
 	return storable, err
 }
 
-// onlyListChanged is nodeconfig.OnlyListChanged, which reads the log.
+// onlyListChanged is outdated.OnlyListChanged, which reads the log.
 func (l *Ledger) onlyListChanged(after uint64) bool {
 	if _, ok := l.listsOnly[after]; !ok {
-		l.listsOnly[after] = nodeconfig.OnlyListChanged(l.inv, after)
+		l.listsOnly[after] = outdated.OnlyListChanged(l.inv, after)
 	}
 	return l.listsOnly[after]
 }

@@ -110,13 +110,13 @@ type Turns struct {
 
 // Turn permits the restart of a node.
 type Turn struct {
-	Node    string           `json:"node"`
-	Round   int              `json:"round,omitempty" doc:"plan: number of the batch, from 0"`
-	Canary  bool             `json:"canary,omitempty"`
-	Resumed bool             `json:"resumed,omitempty" doc:"an earlier rollout has begun the turn"`
-	Kexec   bool             `json:"kexec,omitempty" doc:"the restart may use kexec"`
-	NoKexec string           `json:"no_kexec,omitempty" doc:"why the restart may not use kexec"`
-	Health  nodestate.Health `json:"health" doc:"what the node needs for its return"`
+	Node    string       `json:"node"`
+	Round   int          `json:"round,omitempty" doc:"plan: number of the batch, from 0"`
+	Canary  bool         `json:"canary,omitempty"`
+	Resumed bool         `json:"resumed,omitempty" doc:"an earlier rollout has begun the turn"`
+	Kexec   bool         `json:"kexec,omitempty" doc:"the restart may use kexec"`
+	NoKexec string       `json:"no_kexec,omitempty" doc:"why the restart may not use kexec"`
+	Health  state.Health `json:"health" doc:"what the node needs for its return"`
 }
 
 // TurnObstacle is a node that keeps a wish from its turn.

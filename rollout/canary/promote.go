@@ -71,7 +71,7 @@ func (v *View) describeAim(s *Standing, n *inventory.Node, f Facts) {
 		return
 	}
 	isUnwanted := image.IsWithdrawn(runs.ID) || v.inv.Proof(runs.ID).HasFailed(g.ID) || (v.inv.IsDraft(runs, g.ID) && !aim.Drafts)
-	isUnderWay := nodestate.MayRun(f.State) || f.State.State == nodestate.Booting
+	isUnderWay := state.MayRun(f.State) || f.State.State == state.Booting
 	if runs.Ready && !isUnwanted && isUnderWay && v.inv.Attempt(n.ID).Failure.Reason == "" {
 		s.Newer = runs.ID
 	}

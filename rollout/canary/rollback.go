@@ -78,11 +78,11 @@ func earlierVersions(inv *inventory.Inventory, target *inventory.ImageVersion, n
 	if n != nil {
 		s := inv.StoredStatus(n.ID)
 		for _, b := range slices.Backward(s.Boots) {
-			if boothistory.Reached(b, inventory.StageUp) || IsProven(inv.Proof(b.Version)) {
+			if history.Reached(b, inventory.StageUp) || IsProven(inv.Proof(b.Version)) {
 				ids = append(ids, b.Version)
 			}
 		}
-		ids = append(ids, boothistory.Installed(&s))
+		ids = append(ids, history.Installed(&s))
 	}
 	if good, ok := inv.LastGoodVersion(target.Image); ok {
 		ids = append(ids, good.ID)

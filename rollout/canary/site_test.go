@@ -113,7 +113,7 @@ func (s *site) node(name string) *inventory.Node {
 }
 
 func (s *site) wanted(name string) string {
-	return boothistory.NewWanted(s.machine.View()).Of(s.node(name))
+	return history.NewWanted(s.machine.View()).Of(s.node(name))
 }
 
 func (s *site) report(name string, status inventory.Status) {
@@ -126,7 +126,7 @@ func (s *site) load(name string) (version string) {
 	s.report(name, inventory.Status{Stage: inventory.StageRequest, Time: s.now})
 	for _, part := range []string{inventory.SentScript, inventory.SentPlan} {
 		if s.format >= inventory.PreviousFormat {
-			s.do(inventory.RecordStatus{Sent: []inventory.SentRecord{nodeconfig.Record(s.machine.View(), s.node(name), part, s.now)}})
+			s.do(inventory.RecordStatus{Sent: []inventory.SentRecord{outdated.Record(s.machine.View(), s.node(name), part, s.now)}})
 		}
 	}
 	s.report(name, inventory.Status{Stage: "install.request", Time: s.now, Version: version})
@@ -142,7 +142,7 @@ func (s *site) boot(name string) {
 		status.Disks = inventory.DiskStatus{Bootable: true, MAC: s.node(name).MAC}
 	}
 	s.report(name, status)
-	s.report(name, nodestate.Ping(true, s.now))
+	s.report(name, state.Ping(true, s.now))
 }
 
 func (s *site) view() *View { return NewView(s.machine.View(), s.now) }

@@ -21,7 +21,7 @@ type Standing struct {
 	Curable   bool             `json:"curable,omitempty" doc:"the last turn has no good result, and a restart may have another result"`
 	Damaged   bool             `json:"damaged,omitempty" doc:"the node has failed as a canary, so its hardware is probably not the cause"`
 	Known     bool             `json:"known,omitempty" doc:"the node has had a turn, so the field health comes from the node itself"`
-	Health    nodestate.Health `json:"health" doc:"what the node needs to be healthy"`
+	Health    state.Health     `json:"health" doc:"what the node needs to be healthy"`
 	Peers     []GroupPeer      `json:"peers,omitempty" doc:"some other running nodes of the group"`
 
 	Format   int    `json:"format,omitempty" doc:"format of the cluster"`
@@ -97,17 +97,17 @@ func (s Sample) Needs(version string) bool {
 // Standing describes a node.
 func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 	a := l.attempt(f.ID)
-	state := l.state(f)
+	nodeState := l.state(f)
 	s := &Standing{
 		System: f.Wanted, Exact: f.Exact, Proven: IsProven(*l.proof(f.Wanted.Version)), Failure: a.Failure.Reason, Health: healthOf(a),
 		Peers:  slices.DeleteFunc(slices.Clone(group), func(p GroupPeer) bool { return p.Name == f.State.Name }),
 		Format: l.inv.Format(), Settings: string(f.Need), Withheld: f.Withheld, Restored: f.Restored, Keys: a.Keys,
 	}
-	s.Known = state != Fresh
-	s.Busy = state == Restarting
-	s.Resumable = state == Unverified
-	s.Open = state.IsOpen()
-	s.Curable = state == Retryable || (state.IsOpen() && !f.Local)
+	s.Known = nodeState != Fresh
+	s.Busy = nodeState == Restarting
+	s.Resumable = nodeState == Unverified
+	s.Open = nodeState.IsOpen()
+	s.Curable = nodeState == Retryable || (nodeState.IsOpen() && !f.Local)
 	s.Blocks = slices.ContainsFunc(l.proof(f.Wanted.Version).Trials, func(t inventory.Trial) bool {
 		c := canaryIn(t, f.ID)
 		return c != nil && c.Failure.BlamesVersion(f.Group)
@@ -115,8 +115,8 @@ func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 	if a.Failure.Reason != "" {
 		l.describeFailure(s, a.Failure, f)
 	}
-	if !state.MayBeBroken() { // a problem of the whole group is not new
-		usual := nodestate.SetupProblems(f.State)
+	if !nodeState.MayBeBroken() { // a problem of the whole group is not new
+		usual := state.SetupProblems(f.State)
 		for _, p := range s.Peers {
 			usual = common(usual, p.Problems)
 		}

@@ -114,7 +114,7 @@ func (l *Ledger) state(f Facts) State {
 
 // bootsWanted reports whether a node has begun the boot of its turn, and the system of the turn is still wanted.
 func bootsWanted(a inventory.Attempt, f Facts) bool {
-	hasBegun := hasReported(a, f) || f.State.State == nodestate.Booting
+	hasBegun := hasReported(a, f) || f.State.State == state.Booting
 	bootsFromDisk := f.Local && a.System == inventory.System{}
 	return hasBegun && (a.System == f.Wanted || bootsFromDisk) && f.Restored == ""
 }

@@ -17,8 +17,8 @@ import (
 type View struct {
 	inv      *inventory.Inventory
 	ledger   *Ledger
-	review   *nodestate.Review
-	settings *nodeconfig.Comparison
+	review   *state.Review
+	settings *outdated.Comparison
 	known    map[string]Facts
 	samples  map[inventory.ID]Sample
 	warnings func() []Warning
@@ -28,7 +28,7 @@ type View struct {
 func NewView(inv *inventory.Inventory, now time.Time) *View {
 	inv = inv.Aiming(inv.Aim()) // the turns of other rollouts do not change what is wanted
 	v := &View{
-		inv: inv, review: nodestate.NewReview(inv, now, nil), settings: nodeconfig.Compare(inv),
+		inv: inv, review: state.NewReview(inv, now, nil), settings: outdated.Compare(inv),
 		known: map[string]Facts{}, samples: map[inventory.ID]Sample{},
 	}
 	v.ledger = NewLedger(inv, now, v.facts)
@@ -44,22 +44,22 @@ func (v *View) facts(name string) (Facts, bool) {
 	if !ok {
 		return Facts{}, false
 	}
-	status := nodestate.StatusOf(v.inv, n)
+	status := state.StatusOf(v.inv, n)
 	f := Facts{ID: n.ID, Group: n.Group, State: v.review.State(n), Local: v.inv.BootsLocally(n), Own: v.settings.Own(n)}
 	if len(status.Boots) > 0 {
 		last := status.Boots[len(status.Boots)-1]
-		f.ByFirmware = boothistory.Reached(last, inventory.StageAddress)
-		f.RanWell = boothistory.Reached(last, inventory.StageUp) || v.inv.Attempt(n.ID).Healthy.After(last.Start)
+		f.ByFirmware = history.Reached(last, inventory.StageAddress)
+		f.RanWell = history.Reached(last, inventory.StageUp) || v.inv.Attempt(n.ID).Healthy.After(last.Start)
 	}
 	f.Refuses = status.Failed && released.RefusesForeignData(status.Message)
 	if status.Restored {
-		f.Restored = boothistory.Version(n, status)
+		f.Restored = history.Version(n, status)
 	}
 	f.Wanted.Settings = v.settings.Shared(n)
 	f.Wanted.Version, f.Withheld = v.versions(n, f.State)
 	f.IsTargetDraft = v.aimsAtDraft(n)
 	f.Draft = f.IsTargetDraft && !f.goesBack()
-	f.Sent, _ = nodestate.SentTo(n, status)
+	f.Sent, _ = state.SentTo(n, status)
 	f.Need = v.settings.Need(n)
 	f.Change = v.change(f)
 	f.Exact = isExact(v.inv.Attempt(n.ID), f)
@@ -71,7 +71,7 @@ func (v *View) facts(name string) (Facts, bool) {
 //
 // A rollout aims at the target version, also if it has failed: the canaries then stop the rollout, and no healthy node restarts for
 // an older version. Only a node that has got a failed version without a test goes back to the last good version.
-func (v *View) versions(n *inventory.Node, s nodestate.NodeState) (forTurn, withheld string) {
+func (v *View) versions(n *inventory.Node, s state.NodeState) (forTurn, withheld string) {
 	g, ok := v.inv.GroupByID(n.Group)
 	if !ok {
 		return "", ""
@@ -114,7 +114,7 @@ func (v *View) change(f Facts) string {
 		return changesValues
 	case f.Sent.Own != f.Own:
 		return changesSettings
-	case f.Need == nodeconfig.Sync, f.Need == nodeconfig.Unchecked:
+	case f.Need == outdated.Sync, f.Need == outdated.Unchecked:
 		return changesLists
 	}
 	return ""
@@ -122,7 +122,7 @@ func (v *View) change(f Facts) string {
 
 // isExact returns Facts.Exact.
 func isExact(a inventory.Attempt, f Facts) bool {
-	if nodestate.IsInFirmware(f.State) {
+	if state.IsInFirmware(f.State) {
 		return true
 	}
 	if f.Sent.At.IsZero() {
@@ -160,13 +160,13 @@ func (v *View) sample(group inventory.ID) Sample {
 		return sample
 	}
 	for n := range v.inv.NodesOf(group) {
-		version := nodestate.Version(n, nodestate.StatusOf(v.inv, n))
+		version := state.Version(n, state.StatusOf(v.inv, n))
 		if !sample.Needs(version) || n.InMaintenance() || storedState(v.inv.Attempt(n.ID)).MayBeBroken() {
 			continue
 		}
-		if s := v.review.State(n); nodestate.MayRun(s) && nodestate.HasSystem(n, nodestate.StatusOf(v.inv, n)) {
-			address := nodesync.PresentAddress(v.inv, n)
-			sample = append(sample, GroupPeer{Name: n.Name, Address: address, Version: version, Problems: nodestate.SetupProblems(s)})
+		if s := v.review.State(n); state.MayRun(s) && state.HasSystem(n, state.StatusOf(v.inv, n)) {
+			address := filesync.PresentAddress(v.inv, n)
+			sample = append(sample, GroupPeer{Name: n.Name, Address: address, Version: version, Problems: state.SetupProblems(s)})
 		}
 	}
 	v.samples[group] = sample

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/outdated"
 )
@@ -67,7 +68,7 @@ func canaries(inv *inventory.Inventory, p inventory.Proof, condition func(invent
 			}
 		}
 	}
-	return inventory.CompressHostlist(slices.Sorted(maps.Keys(names)))
+	return hostlist.Compress(slices.Sorted(maps.Keys(names)))
 }
 
 // FailedOn returns the host list of the nodes whose failures count against a version, in any group.
@@ -78,15 +79,15 @@ func FailedOn(inv *inventory.Inventory, version string) string {
 // FailedWith returns the host list of the canaries that have failed because of the version or the settings that a node runs. It is
 // empty if the node has passed the test of a rollout with them.
 func FailedWith(inv *inventory.Inventory, n *inventory.Node) string {
-	status := nodestate.StatusOf(inv, n)
-	sent, _ := nodestate.SentTo(n, status)
-	runs := inventory.System{Version: nodestate.Version(n, status), Settings: sent.Shared}
+	status := state.StatusOf(inv, n)
+	sent, _ := state.SentTo(n, status)
+	runs := inventory.System{Version: state.Version(n, status), Settings: sent.Shared}
 	if a := inv.Attempt(n.ID); a.System == runs && a.Healthy.After(sent.At) {
 		return ""
 	}
 	wasSynced := func(t inventory.Trial) bool {
-		settings := nodeconfig.Compare(inv)
-		return t.Settings == settings.Shared(n) && settings.Need(n) == nodeconfig.Current
+		settings := outdated.Compare(inv)
+		return t.Settings == settings.Shared(n) && settings.Need(n) == outdated.Current
 	}
 	return canaries(inv, inv.Proof(runs.Version), func(t inventory.Trial, c inventory.Canary) bool {
 		// The own values of a canary can fail with settings that work for other nodes.
@@ -154,7 +155,7 @@ func (v *View) pinnedNodes(w finding.Warning, p inventory.Proof, g *inventory.Gr
 	if names == nil {
 		return none
 	}
-	pinned := inventory.CompressHostlist(names)
+	pinned := hostlist.Compress(names)
 	w.Text += "but a pin gives it to " + pinned
 	return finding.EndingWith(w, "luna node set "+pinned+" version=")
 }
@@ -197,7 +198,7 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.War
 	if changed != "" {
 		text := fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots", cause, changed)
 		w := finding.New("untried-settings", text, finding.Subjects{"group": g.Name, "nodes": changed})
-		nodes, _ := inventory.ExpandHostlist(changed) // valid, because the heads have made it
+		nodes, _ := hostlist.Expand(changed) // valid, because the heads have made it
 		return finding.EndingWith(w, "luna node redeploy "+changed+" --force"+option+SpareDrafts(v.inv, nodes), finding.Restarts)
 	}
 	return none
@@ -253,7 +254,7 @@ func (v *View) areUnchanged(t inventory.Trial, c inventory.Canary, g *inventory.
 		own := v.settings.Own(n)
 		return v.settings.Shared(n) == t.Settings && cmp.Or(c.Failure.Own, own) == own
 	}
-	return strings.HasPrefix(t.Settings, nodeconfig.GroupPart(v.settings.Shared(&inventory.Node{Group: g.ID})))
+	return strings.HasPrefix(t.Settings, outdated.GroupPart(v.settings.Shared(&inventory.Node{Group: g.ID})))
 }
 
 // areKnownToWork reports whether the present settings of a failed node are those with which other nodes have come up.
@@ -267,7 +268,7 @@ func (v *View) areKnownToWork(node inventory.ID) bool {
 	}
 	failure := v.inv.Attempt(node).Failure
 	for peer := range v.inv.NodesOf(n.Group) {
-		sent, _ := nodestate.SentTo(peer, nodestate.StatusOf(v.inv, peer))
+		sent, _ := state.SentTo(peer, state.StatusOf(v.inv, peer))
 		if peer.ID != node && sent.Shared == wanted && sent.At.Before(failure.Since) {
 			return true
 		}

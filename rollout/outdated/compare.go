@@ -1,4 +1,4 @@
-package nodeconfig
+package outdated
 
 import (
 	"time"
@@ -35,13 +35,13 @@ func Compare(inv *inventory.Inventory) *Comparison {
 
 // Need returns the need of a node.
 func (c *Comparison) Need(n *inventory.Node) Need {
-	status := nodestate.StatusOf(c.inv, n)
+	status := state.StatusOf(c.inv, n)
 	isLocal := c.inv.BootsLocally(n)
-	hasSystem := nodestate.HasSystem(n, status) && (isLocal || !status.Off)
+	hasSystem := state.HasSystem(n, status) && (isLocal || !status.Off)
 	if !hasSystem {
 		return ""
 	}
-	sent, isKnown := nodestate.SentTo(n, status)
+	sent, isKnown := state.SentTo(n, status)
 	if !isKnown {
 		return Unknown
 	}

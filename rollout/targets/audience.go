@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
@@ -45,7 +46,7 @@ func byGroup(inv *inventory.Inventory, image inventory.ID, describe func(*invent
 		return "no group uses the osimage yet"
 	}
 	for i, text := range order {
-		order[i] = "nodes of group " + inventory.CompressHostlist(groups[text]) + " " + text
+		order[i] = "nodes of group " + hostlist.Compress(groups[text]) + " " + text
 	}
 	return strings.Join(order, "; ")
 }

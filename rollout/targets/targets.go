@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
@@ -44,10 +45,10 @@ type subjects struct{ groups, nodes []string }
 func (s subjects) String() string {
 	var parts []string
 	if s.groups != nil {
-		parts = append(parts, "the nodes of group "+inventory.CompressHostlist(s.groups))
+		parts = append(parts, "the nodes of group "+hostlist.Compress(s.groups))
 	}
 	if s.nodes != nil {
-		parts = append(parts, inventory.CompressHostlist(s.nodes))
+		parts = append(parts, hostlist.Compress(s.nodes))
 	}
 	return strings.Join(parts, " and ")
 }

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
@@ -97,7 +97,7 @@ func (list views) wait(ctx context.Context, t *testing.T) {
 	for _, v := range list {
 		v.mu.Lock()
 		for _, f := range faults {
-			d := v.since[inventory.CompressHostlist(f.nodes)].Sub(f.known)
+			d := v.since[hostlist.Compress(f.nodes)].Sub(f.known)
 			labtest.Limit(t, v.name+": "+f.name, d, maxDelay)
 		}
 		t.Logf("%s: longest time for an output: %s", v.name, v.slowest)
@@ -116,7 +116,7 @@ func (v *view) missing() error {
 		if f.known.IsZero() || time.Now().Before(f.known) {
 			return fmt.Errorf("the nodes with the fault '%s' are in time", f.name)
 		}
-		want = append(want, inventory.CompressHostlist(f.nodes))
+		want = append(want, hostlist.Compress(f.nodes))
 	}
 	got := slices.Sorted(slices.Values(v.groups))
 	if slices.Sort(want); !slices.Equal(got, want) {
@@ -151,7 +151,7 @@ func findings(ctx context.Context, h *site.Head) (groups []string, err error) {
 	err = get(ctx, h, "/v1/why", &list)
 	for _, f := range list {
 		if len(f.Nodes) > 0 {
-			groups = append(groups, inventory.CompressHostlist(f.Nodes))
+			groups = append(groups, hostlist.Compress(f.Nodes))
 		}
 	}
 	return groups, err
@@ -169,7 +169,7 @@ func overview(ctx context.Context, h *site.Head) (groups []string, err error) {
 	}
 	for _, f := range faults {
 		if !slices.ContainsFunc(f.nodes, func(name string) bool { return !marked[name] }) {
-			groups = append(groups, inventory.CompressHostlist(f.nodes))
+			groups = append(groups, hostlist.Compress(f.nodes))
 		}
 	}
 	return groups, err

@@ -169,43 +169,43 @@ func (*fakeHead) Self(context.Context) (api.HeadStatus, error) {
 	return api.HeadStatus{Name: "h1", Time: time.Now()}, nil
 }
 
-func (*fakeHead) Progress(context.Context, []string) map[string]nodestate.Progress { return nil }
+func (*fakeHead) Progress(context.Context, []string) map[string]state.Progress { return nil }
 
 // States returns six kinds of problems, racks that boot, and nodes that are up.
-func (h *fakeHead) States(_ context.Context, names []string) []nodestate.NodeState {
-	all := make([]nodestate.NodeState, nodes)
+func (h *fakeHead) States(_ context.Context, names []string) []state.NodeState {
+	all := make([]state.NodeState, nodes)
 	for i := range all {
-		s := nodestate.NodeState{Name: nameOf(i), State: nodestate.Up, Stage: "install.success", Since: h.start.Add(-72 * time.Hour)}
+		s := state.NodeState{Name: nameOf(i), State: state.Up, Stage: "install.success", Since: h.start.Add(-72 * time.Hour)}
 		s.Version = "8facd5a91b3c0e77"
 		switch rack := i / perRack; {
 		case i >= 181 && i < 190:
-			s.State, s.Stage, s.Reason = nodestate.Failed, "install.partscript", h.failure
+			s.State, s.Stage, s.Reason = state.Failed, "install.partscript", h.failure
 		case i >= 200 && i < 206:
-			s.State, s.Stage = nodestate.Stalled, "boot.address"
+			s.State, s.Stage = state.Stalled, "boot.address"
 		case i%3001 == 7:
-			s.State, s.Stage, s.Boots = nodestate.Looping, "install.request", 7
+			s.State, s.Stage, s.Boots = state.Looping, "install.request", 7
 		case i%2503 == 11:
-			s.State = nodestate.Down
+			s.State = state.Down
 		case i%1999 == 150:
-			s.State = nodestate.Booted
+			s.State = state.Booted
 		case i == 77:
-			s.State = nodestate.Service
+			s.State = state.Service
 		case rack >= 5 && rack < 40:
-			s.State, s.Stage, s.Percent = nodestate.Booting, "install.download", float64(i%100)
+			s.State, s.Stage, s.Percent = state.Booting, "install.download", float64(i%100)
 			s.Since = h.start.Add(-time.Duration(i%90) * time.Second)
 		case rack >= 40 && rack < 60:
 			s.Since = h.start.Add(-time.Minute)
 		case i >= nodes-12:
-			s.State, s.Stage = nodestate.New, ""
+			s.State, s.Stage = state.New, ""
 		}
 		all[i] = s
 	}
-	return slices.DeleteFunc(all, func(s nodestate.NodeState) bool { return names != nil && !slices.Contains(names, s.Name) })
+	return slices.DeleteFunc(all, func(s state.NodeState) bool { return names != nil && !slices.Contains(names, s.Name) })
 }
 
 func (h *fakeHead) Why(_ context.Context, names []string) []api.Finding {
 	failed := api.Finding{
-		Rule: "no-disk", State: nodestate.Failed, Problem: "The partition script fails", Cause: h.failure, Since: h.start,
+		Rule: "no-disk", State: state.Failed, Problem: "The partition script fails", Cause: h.failure, Since: h.start,
 		Evidence: []string{"install.partscript failed on 9 nodes"},
 		Changes:  []api.RelatedChange{{ID: 253, Time: h.start, By: "root", Objects: []string{"group/compute"}}},
 		Remedies: []api.Remedy{{Command: "luna undo 253", Effect: "restores the previous partition script"}},
@@ -214,7 +214,7 @@ func (h *fakeHead) Why(_ context.Context, names []string) []api.Finding {
 		failed.Nodes = append(failed.Nodes, nameOf(i))
 	}
 	stalled := api.Finding{
-		Rule: "no-loader", State: nodestate.Stalled, Problem: "Nodes receive an address and request no boot loader", Cause: "A firewall blocks TFTP from rack6",
+		Rule: "no-loader", State: state.Stalled, Problem: "Nodes receive an address and request no boot loader", Cause: "A firewall blocks TFTP from rack6",
 		Since: h.start, Nodes: []string{nameOf(200), nameOf(201), nameOf(202), nameOf(203), nameOf(204), nameOf(205)},
 		Remedies: []api.Remedy{{Command: "luna doctor", Effect: "tests TFTP between the heads"}},
 	}
@@ -253,6 +253,6 @@ func (h *fakeHead) Status(context.Context) (api.ClusterStatus, error) {
 	return s, nil
 }
 
-func (h *fakeHead) BriefStates(ctx context.Context, names []string) []nodestate.NodeState {
+func (h *fakeHead) BriefStates(ctx context.Context, names []string) []state.NodeState {
 	return h.States(ctx, names)
 }

@@ -9,15 +9,16 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 
 // fallSilent records that nodes were up for a day, and no longer answer.
-func (s story) fallSilent(hostlist string) {
-	names, err := inventory.ExpandHostlist(hostlist)
+func (s story) fallSilent(list string) {
+	names, err := hostlist.Expand(list)
 	must(s, err)
 	now := time.Now()
 	yesterday := now.Add(-24 * time.Hour)
@@ -87,11 +88,11 @@ func (s story) placeholdersFit() {
 // hostlistsAreComplete verifies that Luna reads the hostlists of the page as the same nodes.
 func (s story) hostlistsAreComplete() {
 	for _, list := range []string{"n[8-12,20]", "n[098-101],n[7-9],n08,n10", "login,r1n[1-3],r2n[1-3],gpu[09-10]-ib,gpu11"} {
-		names, err := inventory.ExpandHostlist(list)
+		names, err := hostlist.Expand(list)
 		must(s, err)
 		call := fmt.Sprintf(`import("./words.js").then(words => words.hostlist(%q.slice(1, -1).split(" ")))`, fmt.Sprint(names))
 		short := evaluate[string](s, s.tab, call, chromedp.EvalAwaitPromise)
-		read, err := inventory.ExpandHostlist(short)
+		read, err := hostlist.Expand(short)
 		must(s, err)
 		if !slices.Equal(slices.Sorted(slices.Values(read)), slices.Sorted(slices.Values(names))) {
 			s.Errorf("the page writes %s for %s", short, list)

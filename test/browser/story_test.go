@@ -13,12 +13,12 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/swarm"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 
@@ -125,11 +125,11 @@ func TestNormalBootsAreNoProblem(t *testing.T) {
 			s.record(status)
 			look(booting)
 		}
-		s.record(nodestate.Ping(true, time.Now()))
+		s.record(state.Ping(true, time.Now()))
 	}
 	restart := func(kexec string) {
 		n, _ := s.head.View().Node("n1")
-		if err := s.head.RecordRestart(t.Context(), "n1", api.Restart{Reported: nodestate.StatusOf(s.head.View(), n).Time, Kexec: kexec}); err != nil {
+		if err := s.head.RecordRestart(t.Context(), "n1", api.Restart{Reported: state.StatusOf(s.head.View(), n).Time, Kexec: kexec}); err != nil {
 			t.Fatal(err)
 		}
 		look(booting)

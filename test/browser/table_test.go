@@ -11,9 +11,9 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 

@@ -22,7 +22,7 @@ func clusterShell(t *testing.T, h head) {
 		"nodeset -s luna -r 'login[1-3]'":                   "@luna:login",
 		"clush -R exec -Nw @luna:compute echo %h":           "node001",
 		"clush -R exec -Nw @luna-tag:gpu echo %h | sort":    "login1\nlogin2",
-		"/usr/lib/luna/clustershell-groups luna-state list": strings.Join(nodestate.All, " "),
+		"/usr/lib/luna/clustershell-groups luna-state list": strings.Join(state.All, " "),
 	} {
 		if got := h.run("sh", "-euc", command); got != want {
 			t.Errorf("%s prints %q, want %q", command, got, want)

@@ -55,9 +55,9 @@ func rackName(i int) string { return fmt.Sprint("rack", i+1) }
 
 // seat is the place of a node in a run.
 type seat struct {
-	topology.Node        // as the heads know the node
-	network       string // of the lab
-	arrival       time.Duration
+	racks.Node        // as the heads know the node
+	network    string // of the lab
+	arrival    time.Duration
 }
 
 // seats distributes the nodes evenly over the racks, the images and the time. Racks, addresses and arrivals are independent.
@@ -92,11 +92,11 @@ func (t *transfer) headsOf(node int, seats []seat, heads []string) []string {
 	if !t.method.usesRacks {
 		return slices.Concat(heads[node%len(heads):], heads[:node%len(heads)])
 	}
-	var nodes []topology.Node
+	var nodes []racks.Node
 	for _, s := range seats {
 		nodes = append(nodes, s.Node)
 	}
-	return topology.Prefer(topology.New(nodes), nodes[node], heads)
+	return racks.Prefer(racks.New(nodes), nodes[node], heads)
 }
 
 // longestChain returns the largest number of nodes that prefer the same head.

@@ -27,7 +27,7 @@ import (
 type method struct {
 	port      int  // the program of a head opens this TCP port when the head can serve the image
 	unicast   bool // each node downloads the image from a head
-	usesRacks bool // package topology selects the head of a node
+	usesRacks bool // package racks selects the head of a node
 	head      func(*peer) []string
 	node      func(*peer) []string
 }

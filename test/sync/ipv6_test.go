@@ -91,7 +91,7 @@ func namesWithoutIPv4(c *cluster) {
 func statesWithoutIPv4(c *cluster) {
 	c.await("the nodes are up", func() bool {
 		states, err := c.client().States(c.Context(), "node[001-002]")
-		return err == nil && states[0].State == nodestate.Up && states[1].State == nodestate.Up
+		return err == nil && states[0].State == state.Up && states[1].State == state.Up
 	})
 	c.luna("why", "*") // a finding would be the exit status 1
 	c.luna("node", "add", "spare", "-g", "compute", "--mac", "52:54:00:00:00:99")

@@ -88,7 +88,7 @@ func TestNoLoadedKernelStays(t *testing.T) {
 	})
 }
 
-func (tc restartCase) run(c *cluster, n *node, setup nodesync.NodeSetup) {
+func (tc restartCase) run(c *cluster, n *node, setup filesync.NodeSetup) {
 	dir := n.root + "/tmp/k/"
 	c.must(errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)))
 	for name := range strings.FieldsSeq(tc.files + " crash") {
@@ -143,12 +143,12 @@ func (tc restartCase) run(c *cluster, n *node, setup nodesync.NodeSetup) {
 	}
 }
 
-func (c *cluster) openSession(ctx context.Context, n nodesync.NodeSetup) (s *nodesync.Session) {
-	login, err := nodesync.NewLogin(ctx, nil, "")
+func (c *cluster) openSession(ctx context.Context, n filesync.NodeSetup) (s *filesync.Session) {
+	login, err := filesync.NewLogin(ctx, nil, "")
 	c.must(err)
 	c.Cleanup(func() { login.Close() })
 	c.must(c.head.Do(func() error {
-		s, err = login.Open(ctx, n, nodesync.DefaultPort)
+		s, err = login.Open(ctx, n, filesync.DefaultPort)
 		return err
 	}))
 	return s

@@ -340,7 +340,7 @@ func missedWithoutQuorum(c *cluster) {
 	}))
 	out := c.sync(1, "*", "--timeout", "2s")
 	c.contains(out, "node001: changed", "node002: missed: port 22: connection refused", "node003: missed: port 22: no ", "missed: node[002-003]")
-	var results []nodesync.SyncResult
+	var results []filesync.SyncResult
 	c.must(json.NewDecoder(strings.NewReader(c.sync(1, "node[001-002]", "--on-head", "-o", "json"))).Decode(&results))
 	c.equal(fmt.Sprint(results), "[{node001 unchanged [] [] [] } {node002 missed [] [] [] port 22: connection refused}]")
 }

@@ -37,7 +37,7 @@ func TestWhyAfterTheInstaller(t *testing.T) {
 		nodes[name] = n
 		c.luna(t, "node add -g compute -n "+name+" --mac "+n.MAC().String())
 		c.install(ctx, t, n)
-		c.reaches(ctx, t, name, nodestate.Up)
+		c.reaches(ctx, t, name, state.Up)
 	}
 	for _, name := range []string{"restarted", "local"} {
 		ssh, err := nodes[name].Listen(":22")
@@ -47,7 +47,7 @@ func TestWhyAfterTheInstaller(t *testing.T) {
 	for i := range 3 {
 		c.luna(t, fmt.Sprint("osimage set compute kernopts=loglevel=", i))
 		c.install(ctx, t, nodes["restarted"])
-		c.reaches(ctx, t, "restarted", nodestate.Up)
+		c.reaches(ctx, t, "restarted", state.Up)
 	}
 	installed := c.version(t, "local")
 	must(t, os.WriteFile(filepath.Join(c.dir, "compute", "new"), nil, 0o644))
@@ -60,9 +60,9 @@ func TestWhyAfterTheInstaller(t *testing.T) {
 	c.bootLocally(ctx, t, nodes["local"])
 	c.bootLocally(ctx, t, nodes["baddisk"])
 	c.install(ctx, t, nodes["nonet"])
-	c.reaches(ctx, t, "local", nodestate.Up)
-	c.reaches(ctx, t, "baddisk", nodestate.Booted)
-	c.reaches(ctx, t, "nonet", nodestate.Booted)
+	c.reaches(ctx, t, "local", state.Up)
+	c.reaches(ctx, t, "baddisk", state.Booted)
+	c.reaches(ctx, t, "nonet", state.Booted)
 	c.killLeader(ctx, t)
 
 	found := c.findsInCluster(ctx, t, map[string]string{"baddisk": "disk-silent", "nonet": "never-up", "nossh": "no-ssh"})
@@ -71,7 +71,7 @@ func TestWhyAfterTheInstaller(t *testing.T) {
 	}
 	c.undoWorks(t, found["nonet"], "postscript")
 	for _, name := range []string{"restarted", "local"} {
-		c.reaches(ctx, t, name, nodestate.Up)
+		c.reaches(ctx, t, name, state.Up)
 		if f, ok := found[name]; ok && f.Rule != "old-version" {
 			t.Errorf("%s has a problem: %+v", name, f)
 		}

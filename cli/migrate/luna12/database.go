@@ -1,4 +1,4 @@
-package legacy
+package luna12
 
 import "go.mongodb.org/mongo-driver/v2/bson"
 

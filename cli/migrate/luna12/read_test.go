@@ -1,4 +1,4 @@
-package legacy
+package luna12
 
 import (
 	"bytes"

@@ -1,8 +1,8 @@
-// Package peer converts the inventories of Warewulf 4 and xCAT to documents.
+// Package migrate converts the inventories of Warewulf 4 and xCAT to documents.
 //
 // A reader for each program fills a site with the resolved values of each node. The converter then derives the networks and the
 // groups. Each field of the file is either converted, or listed in Result.Dropped: see ledger.go.
-package peer
+package migrate
 
 import (
 	"bytes"

@@ -1,6 +1,4 @@
-// Package present returns the records of a node that describe its present machine. The state machine keeps some records when a node
-// gets another MAC address (see fsm/survival.go), so whoever shows them or decides by them reads them here.
-package present
+package state
 
 import (
 	"slices"
@@ -9,6 +7,9 @@ import (
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
 )
+
+// The state machine keeps some records when a node gets another MAC address (see fsm/survival.go). So whoever shows them or decides
+// by them reads them through this file, which returns only those of the present machine.
 
 // Hardware returns the hardware that the present machine of a node has reported.
 func Hardware(inv *inventory.Inventory, n *inventory.Node) (*inventory.HardwareRecord, bool) {

@@ -1,4 +1,4 @@
-package inventory
+package hostlist
 
 import (
 	"fmt"
@@ -27,7 +27,7 @@ func TestExpandHostlist(t *testing.T) {
 		{"n[2,1,2],n1", "n2 n1"},
 		{"n[99999999999999999999-100000000000000000000]", "n99999999999999999999 n100000000000000000000"},
 	} {
-		got, err := ExpandHostlist(tc.list)
+		got, err := Expand(tc.list)
 		if err != nil || strings.Join(got, " ") != tc.want {
 			t.Errorf("%s: got %q, %v, want %s", tc.list, got, err, tc.want)
 		}
@@ -59,12 +59,12 @@ func TestExpandInvalidHostlist(t *testing.T) {
 		{strings.Repeat("a,", 100_000) + "a", "more than 100000 names"},
 		{"a[" + strings.Repeat("1,", 100_000) + "1]", "more than 100000 names"},
 	} {
-		got, err := ExpandHostlist(tc.list)
+		got, err := Expand(tc.list)
 		if err == nil || !strings.Contains(err.Error(), tc.want) || !strings.HasPrefix(err.Error(), "bad hostlist '") {
 			t.Errorf("%q: got %d names, %v, want an error with %q", tc.list, len(got), err, tc.want)
 		}
 	}
-	if names, err := ExpandHostlist("node[1-100000]"); err != nil || len(names) != MaxHostlist {
+	if names, err := Expand("node[1-100000]"); err != nil || len(names) != MaxNames {
 		t.Errorf("the largest hostlist: %d names, %v", len(names), err)
 	}
 }
@@ -83,13 +83,13 @@ func TestCompressHostlist(t *testing.T) {
 		{"n1-ib n2-ib", "n[1-2]-ib"},
 		{"a a a", "a"},
 	} {
-		if got := CompressHostlist(strings.Fields(tc.names)); got != tc.want {
+		if got := Compress(strings.Fields(tc.names)); got != tc.want {
 			t.Errorf("%s: got %s, want %s", tc.names, got, tc.want)
 		}
 	}
 }
 
-// TestHostlistRoundTrip verifies that ExpandHostlist reverses CompressHostlist, and that the order of the names has
+// TestHostlistRoundTrip verifies that Expand reverses Compress, and that the order of the names has
 // no influence.
 func TestHostlistRoundTrip(t *testing.T) {
 	name := rapid.OneOf(
@@ -100,8 +100,8 @@ func TestHostlistRoundTrip(t *testing.T) {
 	)
 	rapid.Check(t, func(t *rapid.T) {
 		names := rapid.SliceOfN(name, 1, 60).Draw(t, "names")
-		list := CompressHostlist(names)
-		back, err := ExpandHostlist(list)
+		list := Compress(names)
+		back, err := Expand(list)
 		if err != nil {
 			t.Fatalf("%v gives %s: %v", names, list, err)
 		}
@@ -109,7 +109,7 @@ func TestHostlistRoundTrip(t *testing.T) {
 		if got := slices.Sorted(slices.Values(back)); !slices.Equal(got, want) {
 			t.Fatalf("%v gives %s, which is %v", want, list, got)
 		}
-		if again := CompressHostlist(rapid.Permutation(names).Draw(t, "shuffled")); again != list {
+		if again := Compress(rapid.Permutation(names).Draw(t, "shuffled")); again != list {
 			t.Fatalf("the order of the names matters: %s and %s", list, again)
 		}
 	})
@@ -119,8 +119,8 @@ func TestHostlistRoundTrip(t *testing.T) {
 func TestExpandRandomHostlist(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		list := rapid.StringMatching(`[an0-9,\[\]-]{0,24}`).Draw(t, "list")
-		names, err := ExpandHostlist(list)
-		if (err == nil) != (len(names) > 0) || len(names) > MaxHostlist {
+		names, err := Expand(list)
+		if (err == nil) != (len(names) > 0) || len(names) > MaxNames {
 			t.Fatalf("%q gives %d names and %v", list, len(names), err)
 		}
 	})

@@ -1,41 +1,46 @@
-package inventory
+// Package hostlist expands and compresses lists of names such as node[001-003,007], and splits a selection of nodes into its terms.
+// Package inventory evaluates the groups, tags and patterns in these terms.
+package hostlist
 
 import (
 	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/inventory/hostlist"
 )
 
-// MaxHostlist is the largest number of names in a hostlist: ten times the largest planned cluster. The limit bounds
+// MaxNames is the largest number of names in a hostlist: ten times the largest planned cluster. The limit bounds
 // the memory for a mistyped range.
-const MaxHostlist = 100_000
+const MaxNames = 100_000
 
-// ExpandHostlist returns the names in a hostlist, in order and without duplicates. The syntax is the syntax of
+// MaxName is the longest name, the limit of a DNS label (RFC 1035 §2.3.4).
+const MaxName = 63
+
+// Expand returns the names in a hostlist, in order and without duplicates. The syntax is the syntax of
 // python-hostlist, which Luna 1.2 used: node[001-003,007] and a,b[01-02]. Several brackets produce every
 // combination, and the last bracket varies fastest. Leading zeros of the first number in a range are kept.
 //
-// ExpandHostlist checks the syntax, the number of names and their length. ExpandHostlist does not check the names.
-func ExpandHostlist(list string) ([]string, error) {
+// Expand checks the syntax, the number of names and their length. Expand does not check the names.
+func Expand(list string) ([]string, error) {
 	bad := func(format string, args ...any) ([]string, error) {
-		return nil, fmt.Errorf("bad hostlist '%s': %s", shorten(list), fmt.Sprintf(format, args...))
+		if len(list) > 80 {
+			list = strings.ToValidUTF8(list[:77], "") + "..."
+		}
+		return nil, fmt.Errorf("bad hostlist '%s': %s", list, fmt.Sprintf(format, args...))
 	}
-	elements, err := splitTerms(list, ",")
+	elements, err := Split(list, ",")
 	if err != nil {
 		return bad("%v", err)
 	}
 	var names []string
 	seen, total := map[string]bool{}, 0
 	for _, e := range elements {
-		parts, err := parseElement(e.Text)
+		more, err := ExpandTerm(e.Text, MaxNames+1-total)
 		if err != nil {
 			return bad("%v", err)
 		}
-		more := combine(parts, MaxHostlist+1-total)
-		if total += len(more); total > MaxHostlist {
-			return bad("%v", errTooMany)
+		if total += len(more); total > MaxNames {
+			return bad("%v", ErrTooMany)
 		}
 		for _, name := range more {
 			if !seen[name] {
@@ -47,22 +52,16 @@ func ExpandHostlist(list string) ([]string, error) {
 	return names, nil
 }
 
-// shorten truncates a long text for an error message.
-func shorten(list string) string {
-	if len(list) <= 80 {
-		return list
-	}
-	return strings.ToValidUTF8(list[:77], "") + "..."
-}
+// ErrTooMany refuses a list with more than MaxNames names.
+var ErrTooMany = fmt.Errorf("it stands for more than %d names: use a shorter range", MaxNames)
 
-var errTooMany = fmt.Errorf("it stands for more than %d names: use a shorter range", MaxHostlist)
-
-// splitTerms splits a list at the operators. The number of terms is limited, because each term contains at least one name.
-func splitTerms(list, operators string) ([]selection.Term, error) {
-	if strings.Count(list, ",")+strings.Count(list, "!")+strings.Count(list, "&") >= MaxHostlist {
-		return nil, errTooMany
+// ExpandTerm returns up to limit names of a hostlist without commas outside of brackets.
+func ExpandTerm(text string, limit int) ([]string, error) {
+	parts, err := parseElement(text)
+	if err != nil {
+		return nil, err
 	}
-	return selection.Split(list, operators)
+	return combine(parts, limit), nil
 }
 
 // numbers is a range of decimal numbers in a bracket. The numbers are strings, because leading zeros are
@@ -158,9 +157,9 @@ func combine(parts []part, limit int) []string {
 	return names
 }
 
-// CompressHostlist returns a short hostlist of the names, without duplicates. The order of the names has no
-// influence on the result. Every name must be valid: see [CheckName].
-func CompressHostlist(names []string) string {
+// Compress returns a short hostlist of the names, without duplicates. The order of the names has no
+// influence on the result. Every name must be valid.
+func Compress(names []string) string {
 	items := make([]partial, 0, len(names))
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		items = append(items, partial{left: name})
@@ -242,8 +241,8 @@ func successor(digits string) string {
 	return "1" + string(b)
 }
 
-// SortNames sorts names in natural order: node9 before node10.
-func SortNames(names []string) {
+// Sort sorts names in natural order: node9 before node10.
+func Sort(names []string) {
 	// The cheap comparison gives nearly the natural order. Then Natural needs about one call for each name.
 	slices.SortFunc(names, func(a, b string) int {
 		if len(a) != len(b) {

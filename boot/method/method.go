@@ -1,6 +1,6 @@
-// Package bootpath decides what a node loads: which initrd, which root file system and which scripts. The boot server follows
+// Package method decides what a node loads: which initrd, which root file system and which scripts. The boot server follows
 // the decision, and luna node show prints the reason.
-package bootpath
+package method
 
 import (
 	"cmp"

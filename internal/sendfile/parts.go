@@ -1,10 +1,10 @@
-// Package excerpt describes content that consists of ranges of files and of bytes in memory, such as the initrd for one node. It
+// Package sendfile describes content that consists of ranges of files and of bytes in memory, such as the initrd for one node. It
 // sends the ranges with sendfile(2).
-package excerpt
+package sendfile
 
 import "slices"
 
-// Parts are the consecutive parts of an excerpt. They hold no open file and never change, so requests can share them.
+// Parts are the consecutive parts of some content. They hold no open file and never change, so requests can share them.
 type Parts []part
 
 type part struct {

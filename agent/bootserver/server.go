@@ -1,6 +1,6 @@
-// Package nodes serves the nodes of the cluster: HTTP, TFTP, DHCP and DNS on each network of the local head. It
+// Package bootserver serves the nodes of the cluster: HTTP, TFTP, DHCP and DNS on each network of the local head. It
 // also collects the reports of nodes.
-package nodes
+package bootserver
 
 import (
 	"context"
@@ -75,7 +75,7 @@ func New(m *mesh.Mesh, i *images.Images, logins *power.Logins, ports SwitchPorts
 	m.ReportStatus(func(h *api.HeadStatus) {
 		h.Transfers, h.Progress = int(s.transfers.Load()), s.reports.progress()
 		for node, waiting := range s.queue.Waiting() {
-			h.Progress[node] = nodestate.Progress{Queued: waiting.Seconds()}
+			h.Progress[node] = state.Progress{Queued: waiting.Seconds()}
 		}
 		foreign := s.foreign.warnings(m.View())
 		s.metrics.ForeignServers.Store(int64(len(foreign)))

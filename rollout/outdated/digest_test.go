@@ -1,4 +1,4 @@
-package nodeconfig
+package outdated
 
 import (
 	"fmt"

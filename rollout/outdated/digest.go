@@ -1,9 +1,10 @@
-// Package nodeconfig computes digests of what the heads would send to a node: boot script, plan, files and accounts. It knows no list
-// of settings. A field counts if it changes one of these results.
+// Package outdated tells whether a running node needs a sync or a restart, and which logged changes have caused that. It computes
+// digests of what the heads would send to a node: boot script, plan, files and accounts.
+// It knows no list of settings. A field counts if it changes one of these results.
 //
 // The heads store the digests of each boot (inventory.Sent), so Options, Plan and Files must have the same values in later releases.
 // Otherwise an upgrade would make all nodes look out of date.
-package nodeconfig
+package outdated
 
 import (
 	"crypto/hmac"
@@ -28,8 +29,8 @@ type Settings struct {
 	nodes     inventory.Revision
 	revisions []inventory.Revision // of the other sources
 	key       []byte
-	files     *render.Renderer
-	ownFiles  *render.Renderer // without lists of nodes
+	files     *templates.Renderer
+	ownFiles  *templates.Renderer // without lists of nodes
 
 	standIns standIns
 	system   *sync.Map // ID of a node to its systemDigests
@@ -39,7 +40,7 @@ type Settings struct {
 }
 
 // sources are the types of objects on which the digests depend.
-var sources = append(render.Sources[:], "bmcsetup")
+var sources = append(templates.Sources[:], "bmcsetup")
 
 // last keeps the Settings until one of the sources changes. Boots, lists, status and rollouts share it, because the digests for ten
 // thousand nodes take about a second.
@@ -60,7 +61,7 @@ func Of(inv *inventory.Inventory) *Settings {
 	}
 	last.Settings = newSettings(inv)
 	if earlier != nil && slices.Equal(earlier.revisions, last.revisions) {
-		last.inherit(earlier, render.ReachOf(before, inv))
+		last.inherit(earlier, templates.ReachOf(before, inv))
 	}
 	return last.Settings
 }
@@ -69,14 +70,14 @@ func Of(inv *inventory.Inventory) *Settings {
 func Release(inv *inventory.Inventory) {
 	last.Lock()
 	defer last.Unlock()
-	if last.seen != nil && render.ManyNodesDiffer(last.seen, inv) {
+	if last.seen != nil && templates.ManyNodesDiffer(last.seen, inv) {
 		last.Settings = nil
 		last.seen = nil
 	}
 }
 
 // inherit keeps the results that a change of nodes has not affected. Each result belongs to one form of its node.
-func (s *Settings) inherit(earlier *Settings, reach render.Reach) {
+func (s *Settings) inherit(earlier *Settings, reach templates.Reach) {
 	s.system = earlier.system // the system of a node does not depend on other nodes
 	if !reach.All {
 		s.fileSums = earlier.fileSums
@@ -87,7 +88,7 @@ func (s *Settings) inherit(earlier *Settings, reach render.Reach) {
 }
 
 func newSettings(inv *inventory.Inventory) *Settings {
-	s := &Settings{inv: inv, nodes: inv.Revision("node"), revisions: revisionsOf(inv), files: render.New(inv), ownFiles: render.WithoutNodes(inv)}
+	s := &Settings{inv: inv, nodes: inv.Revision("node"), revisions: revisionsOf(inv), files: templates.New(inv), ownFiles: templates.WithoutNodes(inv)}
 	s.system = new(sync.Map)
 	s.fileSums = new(sync.Map)
 	if c, ok := inv.Cluster(); ok {
@@ -116,7 +117,7 @@ func Record(inv *inventory.Inventory, n *inventory.Node, part string, now time.T
 		r.Files = s.Files(n)
 		r.Addresses = sentAddresses(inv, n)
 	} else {
-		r.Version = boothistory.NewWanted(inv).Of(n)
+		r.Version = history.NewWanted(inv).Of(n)
 	}
 	return r
 }

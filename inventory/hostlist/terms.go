@@ -1,6 +1,4 @@
-// Package selection splits a selection of nodes into its terms, and words the warning about excluded names that no node has.
-// Package inventory evaluates the terms.
-package selection
+package hostlist
 
 import (
 	"fmt"
@@ -20,6 +18,9 @@ type Term struct {
 // Split splits a list at the operators outside of brackets. If '!' is an operator, ",-" and ",!" are accepted
 // as '!', also at the beginning of the list.
 func Split(list, operators string) ([]Term, error) {
+	if strings.Count(list, ",")+strings.Count(list, "!")+strings.Count(list, "&") >= MaxNames { // each term has at least one name
+		return nil, ErrTooMany
+	}
 	terms, start, open := []Term{{Op: ','}}, 0, -1
 	cut := func(end int) { terms[len(terms)-1].Text = list[start:end] }
 	for i := range len(list) {

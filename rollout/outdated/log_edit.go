@@ -1,4 +1,4 @@
-package reach
+package outdated
 
 import (
 	"bytes"
@@ -38,7 +38,7 @@ func (e Edit) setting() setting { return setting{e.Object, e.Name, e.field.Name,
 func editsOf(entry *inventory.Entry, c *inventory.Change) []Edit {
 	e := Edit{Entry: entry, Change: c}
 	switch {
-	case boothistory.PackedImage(*c) != 0:
+	case history.PackedImage(*c) != 0:
 		e.Field = Pack
 		e.Item = c.Name
 		return []Edit{e}

@@ -1,5 +1,5 @@
-// Package reserved describes the old addresses that machines may still have, and what each machine needs in order to follow.
-package reserved
+// Package addresses describes the old addresses that machines may still have, and what each machine needs in order to follow.
+package addresses
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // names stands for the names of the machines in a remedy.
@@ -118,7 +119,7 @@ func (k kind) describe(inv *inventory.Inventory, all []*inventory.UsedAddress) s
 	for _, u := range all {
 		addresses = append(addresses, u.Addr.String())
 	}
-	selection := inventory.CompressHostlist(inventory.HoldersOf(all))
+	selection := hostlist.Compress(inventory.HoldersOf(all))
 	reserved := strings.Join(addresses, ", ") + " stay reserved"
 	if len(addresses) == 1 {
 		reserved = addresses[0] + " stays reserved"

@@ -1,7 +1,6 @@
-package inventory
+package hostlist
 
 import (
-	"strings"
 	"testing"
 )
 
@@ -18,8 +17,5 @@ func TestRangesOfXCAT(t *testing.T) {
 		if got := hostlistOfRange(name); got != want {
 			t.Errorf("%q: got %q, want %q", name, got, want)
 		}
-	}
-	if err := CheckName("node", "n1:n4"); err == nil || !strings.HasSuffix(err.Error(), "write n[1-4]") {
-		t.Errorf("n1:n4: %v", err)
 	}
 }

@@ -1,8 +1,4 @@
-// Package reach finds the logged changes that have reached a node.
-//
-// It restores the inventory of a boot from the log. A change has reached the node if the node would have got another boot script,
-// plan or file without this change. So the package has no list of settings.
-package reach
+package outdated
 
 import (
 	"cmp"
@@ -18,11 +14,14 @@ const (
 	maxEntries = 1000 // examined entries before a boot
 	maxFound   = 30   // see search.limit
 	maxOthers  = 3    // the same for changes of other nodes: each new node changes a list of nodes
-	// patience limits the time for templates in one request.
-	patience = 3 * time.Second
+	// logPatience limits the time for templates in one request.
+	logPatience = 3 * time.Second
 )
 
-// Log answers the queries of one request. It is not safe for concurrent use.
+// Log finds the logged changes that have reached a node. It restores the inventory of a boot from the log. A change has reached the
+// node if the node would have got another boot script, plan or file without this change. So it needs no list of settings.
+//
+// A Log answers the queries of one request, and is not safe for concurrent use.
 type Log struct {
 	inv      *inventory.Inventory
 	edits    map[*inventory.Change][]Edit
@@ -34,7 +33,7 @@ type Log struct {
 
 // NewLog returns the Log of an inventory.
 func NewLog(inv *inventory.Inventory) *Log {
-	return &Log{inv: inv, edits: map[*inventory.Change][]Edit{}, indexes: map[*inventory.Entry]index{}, deadline: time.Now().Add(patience)}
+	return &Log{inv: inv, edits: map[*inventory.Change][]Edit{}, indexes: map[*inventory.Entry]index{}, deadline: time.Now().Add(logPatience)}
 }
 
 // Query describes the changes that can have caused a problem.
@@ -163,7 +162,7 @@ func (q Query) packs(bad result, edits []Edit) (all []Edit) {
 	}
 	then := bad
 	for i, e := range slices.Backward(edits) {
-		if e.Field != Pack || boothistory.PackedImage(*e.Change) != bad.follows {
+		if e.Field != Pack || history.PackedImage(*e.Change) != bad.follows {
 			continue
 		}
 		then = q.resultIn(without(then.inv, edits[i:]))
@@ -208,7 +207,7 @@ func (l *Log) withoutReturns(q Query, edits []Edit) (kept []Edit) {
 }
 
 func (l *Log) hasBooted(n *inventory.Node, from, to time.Time) bool {
-	return slices.ContainsFunc(boothistory.Boots(nodestate.StatusOf(l.inv, n)), func(b inventory.Boot) bool {
-		return nodestate.Configured(b).After(from) && nodestate.Configured(b).Before(to)
+	return slices.ContainsFunc(history.Boots(state.StatusOf(l.inv, n)), func(b inventory.Boot) bool {
+		return state.Configured(b).After(from) && state.Configured(b).Before(to)
 	})
 }

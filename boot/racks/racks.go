@@ -1,8 +1,8 @@
-// Package topology decides from which head a node receives its image.
+// Package racks decides from which head a node receives its image.
 //
 // All nodes of a rack use the same head, so the image enters the rack once. Different images use different heads, because a chain
 // of nodes may need the whole link of a head. The result depends only on the inventory, so the heads agree without messages.
-package topology
+package racks
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package reach
+package outdated
 
 import (
 	"fmt"
@@ -38,8 +38,8 @@ func (l *Log) keyOf(q Query, period, later []*inventory.Entry) queryKey {
 	general.Good = time.Time{} // the numbers of entries stand for both times
 	general.Bad = time.Time{}
 	rest := fmt.Sprintf("%#v %t", general, q.Good.IsZero())
-	for _, b := range boothistory.Boots(nodestate.StatusOf(l.inv, q.Node)) {
-		rest += fmt.Sprint(" ", nodestate.Configured(b).UnixNano())
+	for _, b := range history.Boots(state.StatusOf(l.inv, q.Node)) {
+		rest += fmt.Sprint(" ", state.Configured(b).UnixNano())
 	}
 	return queryKey{q.Node, len(period), len(later), rest}
 }

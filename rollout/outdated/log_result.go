@@ -1,4 +1,4 @@
-package reach
+package outdated
 
 import (
 	"reflect"
@@ -23,14 +23,14 @@ const (
 type result struct {
 	inv     *inventory.Inventory
 	parts   map[string]any // of the boot script, the plan and the version, by their names in Query.Fields
-	setup   render.Sample
+	setup   templates.Sample
 	follows inventory.ID // osimage whose packs reach the node; 0 with a pin
 }
 
 func (q Query) resultIn(inv *inventory.Inventory) result {
 	n, _ := inv.NodeByID(q.Node.ID) // the creation of the node is never reverted
 	o := boot.OutlineOf(inv, n)
-	r := result{inv: inv, setup: render.NewSample(inv, n, q.Paths)}
+	r := result{inv: inv, setup: templates.NewSample(inv, n, q.Paths)}
 	var pin inventory.Pin
 	var withdrawn string
 	if g, ok := inv.GroupByID(n.Group); ok {
