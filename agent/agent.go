@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -31,7 +32,6 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/status"
 	"github.com/clustervision/luna/consensus"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
@@ -137,7 +137,7 @@ func matches(cfg *config.Config, id *identity.Identity) error {
 }
 
 // temporary matches half-written files of a killed agent.
-var temporary = lazyregexp.New(`^(` + images.WorkDir + `|(identity\.json|addresses\.json|confirmed|join\.key|restore\.snap)\.)[0-9]+$`)
+var temporary = regexp.MustCompile(`^(` + images.WorkDir + `|(identity\.json|addresses\.json|confirmed|join\.key|restore\.snap)\.)[0-9]+$`)
 
 // removeTemporary removes temporary files of a former run.
 func removeTemporary(cfg *config.Config) {

@@ -2,10 +2,10 @@ package api
 
 import (
 	"net/netip"
+	"regexp"
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -82,7 +82,7 @@ type Remedy struct {
 
 // variable matches the parts of a message that may differ between nodes with the same problem: MAC addresses and UUIDs, long words
 // such as serial numbers, and numbers.
-var variable = lazyregexp.New(`[[:xdigit:]]+([:-][[:xdigit:]]+){4,}|[[:alnum:]]{8,}|[0-9]+(\.[0-9]+)*`)
+var variable = regexp.MustCompile(`[[:xdigit:]]+([:-][[:xdigit:]]+){4,}|[[:alnum:]]{8,}|[0-9]+(\.[0-9]+)*`)
 
 // Pattern returns a text that is the same for the messages of nodes with the same problem.
 func Pattern(message string) string {

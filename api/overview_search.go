@@ -5,16 +5,16 @@ import (
 	"net"
 	"net/netip"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // searchTerm matches a term of a search. Blanks and commas separate the terms, except in the brackets of a hostlist.
-var searchTerm = lazyregexp.New(`(?:[^\s,\[]|\[[^\]]*\]?)+`)
+var searchTerm = regexp.MustCompile(`(?:[^\s,\[]|\[[^\]]*\]?)+`)
 
 // rowTest reports whether a search finds a row.
 type rowTest func(*NodeRow) bool

@@ -4,15 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
+	"regexp"
 )
 
 var (
 	// secretSetting matches the names of passwords, of their hashes, and of keys. Some BMCs show these values.
-	secretSetting = lazyregexp.New(`(?i)passw|passphrase|passcode|pwd|pswd|secret|credential|(private|shared|auth)[ _]?key`)
+	secretSetting = regexp.MustCompile(`(?i)passw|passphrase|passcode|pwd|pswd|secret|credential|(private|shared|auth)[ _]?key`)
 	// loginInURL matches the login in the address of a boot file.
-	loginInURL = lazyregexp.New(`://[^/]*@`)
+	loginInURL = regexp.MustCompile(`://[^/]*@`)
 )
 
 // bios returns the present settings of the firmware.

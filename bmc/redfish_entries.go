@@ -6,14 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/stmcginnis/gofish/schemas"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // This file reads the newest entries of a log. Redfish defines no order, and a log can have thousands of entries.
@@ -59,7 +58,7 @@ func byAge(a, b logEntry) int {
 }
 
 // recordFields matches the technical fields with which some BMCs fill a message, so that the event would not fit into maxText.
-var recordFields = lazyregexp.New(`(Record_Type|Record_ID|Timestamp|EvM_Rev|Generator_ID|Event_Data_\d) : [^,]*, ?`)
+var recordFields = regexp.MustCompile(`(Record_Type|Record_ID|Timestamp|EvM_Rev|Generator_ID|Event_Data_\d) : [^,]*, ?`)
 
 func (e logEntry) event(t Target) Event {
 	text := cmp.Or(e.Message, e.MessageID)

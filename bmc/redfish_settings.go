@@ -6,12 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"time"
 
 	"github.com/stmcginnis/gofish/schemas"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // This file changes the next boot device and the identification light. Some BMCs accept a change and discard it, so each
@@ -68,7 +67,7 @@ var (
 	overrideTargets = map[Device]string{PXE: "Pxe", Disk: "Hdd", CD: "Cd", Setup: "BiosSetup"}
 	overrideModes   = map[Firmware]string{UEFI: "UEFI", BIOS: "Legacy"}
 	// futureState finds the link in the error with which the firmware of AMI names the resource for the override.
-	futureState = lazyregexp.New(`FutureState URI ?\(([^)]+)\)`)
+	futureState = regexp.MustCompile(`FutureState URI ?\(([^)]+)\)`)
 )
 
 func (r *redfish) nextBoot(ctx context.Context, b Boot) (verified bool, _ error) {

@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Luna types the command for a console into the shell of the BMC, because not all BMCs execute a command from the SSH request.
@@ -34,8 +33,8 @@ const (
 )
 
 var (
-	promptEnd       = lazyregexp.New(`[>#$%]$`)
-	controlSequence = lazyregexp.New("\x1b\\[[0-?]*[ -/]*[@-~]")
+	promptEnd       = regexp.MustCompile(`[>#$%]$`)
+	controlSequence = regexp.MustCompile("\x1b\\[[0-?]*[ -/]*[@-~]")
 	errPrompt       = errors.New("the BMC has returned to its own shell")
 )
 

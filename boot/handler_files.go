@@ -8,16 +8,16 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/sendfile"
 	"github.com/clustervision/luna/inventory"
 )
 
-var sha256RE = lazyregexp.New(`^[0-9a-f]{64}$`)
+var sha256RE = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 func isSHA256(s string) bool { return sha256RE.MatchString(s) }
 

@@ -8,11 +8,11 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/clustervision/luna/boot/method"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
@@ -29,7 +29,7 @@ const (
 )
 
 // stageRE matches the names of stages that Luna 1.2 accepted, with a limited length.
-var stageRE = lazyregexp.New(`^[ a-zA-Z0-9.\-_]{1,64}$`)
+var stageRE = regexp.MustCompile(`^[ a-zA-Z0-9.\-_]{1,64}$`)
 
 // luna answers /luna, which has the steps of Luna 1.2.
 func (h *Handler) luna(w http.ResponseWriter, r *http.Request) {

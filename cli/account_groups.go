@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 
 	"github.com/clustervision/luna/cli/local"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -75,7 +75,7 @@ func (c *accountCopy) copyPrimaryGroups() (renamed []string) {
 	return renamed
 }
 
-var notInNameRE = lazyregexp.New(`[^A-Za-z0-9_.@-]+`)
+var notInNameRE = regexp.MustCompile(`[^A-Za-z0-9_.@-]+`)
 
 // groupName returns a free name for the primary group of a user. In a directory service, a group can have any name, or none.
 func (c *accountCopy) groupName(u local.User) string {

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -16,7 +17,6 @@ import (
 	"github.com/clustervision/luna/cli/input"
 	"github.com/clustervision/luna/cli/spelling"
 	"github.com/clustervision/luna/cli/view"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -164,7 +164,7 @@ func reservedKeys(object string) (names []string) {
 }
 
 // addressLike matches a value that was meant as an IP address.
-var addressLike = lazyregexp.New(`^[0-9]+\.[0-9.]|^[0-9a-fA-F]*:[0-9a-fA-F]*:`)
+var addressLike = regexp.MustCompile(`^[0-9]+\.[0-9.]|^[0-9a-fA-F]*:[0-9a-fA-F]*:`)
 
 // assignInside sets an interface or a connection by name. A name that is nearly a field, or a field of another object, is a mistake,
 // unless the key begins with "interfaces." or "connected.".
@@ -192,7 +192,7 @@ func (ch *fieldChanges) assignInside(key, sign, value string) error {
 
 // linkNumber matches the number and the sign at the end of keys such as eno1.100, eno1.100- and ib0.80a1. The fields 4 and
 // 6 of an interface do not match.
-var linkNumber = lazyregexp.New(`^([0-35789]|[46]-|[0-9]{2,}|[0-9a-f]{4})-?$`)
+var linkNumber = regexp.MustCompile(`^([0-35789]|[46]-|[0-9]{2,}|[0-9a-f]{4})-?$`)
 
 // splitInterfaceKey splits INTERFACE.FIELD. The field is "" if the key names only an interface.
 func splitInterfaceKey(key, sign string) (iface, field string) {

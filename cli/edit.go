@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,7 +17,6 @@ import (
 	"github.com/clustervision/luna/cli/input"
 	"github.com/clustervision/luna/cli/syntax12"
 	"github.com/clustervision/luna/cli/terminal"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/textfile"
 )
 
@@ -66,7 +66,7 @@ func scriptError(ctx context.Context, name, text string) string {
 }
 
 // pastedCommand matches what comes with a copy from a web page or a terminal, before the first quote or comment of a line.
-var pastedCommand = lazyregexp.New("(?m)^(```|[^#'\"\n]*[\x1b\u00a0“”‘’])")
+var pastedCommand = regexp.MustCompile("(?m)^(```|[^#'\"\n]*[\x1b\u00a0“”‘’])")
 
 // checkSyntax returns the errors that bash finds in a script. The result is "" for a valid script
 // or without bash. Windows line endings are accepted, because the installer removes them.

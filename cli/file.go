@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,7 +16,6 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/input"
 	"github.com/clustervision/luna/cli/view"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -203,7 +203,7 @@ the existing files and adds the new files.`,
 }
 
 // assignmentRE matches an argument KEY=VALUE. A path can contain a '=' too.
-var assignmentRE = lazyregexp.New(`^[a-z_]+=`)
+var assignmentRE = regexp.MustCompile(`^[a-z_]+=`)
 
 // fileWriter completes the command add or set.
 func fileWriter(a *app, c *cobra.Command) *cobra.Command {

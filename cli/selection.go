@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -12,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/maintenance"
 )
@@ -40,7 +40,7 @@ func selectsNodes(c *cobra.Command) bool { return c.Annotations[annotationSelect
 // selectingNodes returns the annotations of a command whose NAME is a selection. Its help ends with aboutSelections.
 func selectingNodes() map[string]string { return map[string]string{annotationSelects: "yes"} }
 
-var numbers = lazyregexp.New(`[0-9]+`)
+var numbers = regexp.MustCompile(`[0-9]+`)
 
 // isSeries reports whether words differ only in their numbers, like login1 and login2. Such words are names of new objects, while
 // others may be values without a key.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,7 +15,6 @@ import (
 	"github.com/clustervision/luna/cli/spelling"
 	"github.com/clustervision/luna/cli/syntax12"
 	"github.com/clustervision/luna/cli/view"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
@@ -83,7 +83,7 @@ func (s *session) namesInError(e *inventory.Error, known []string) []string {
 	return slices.DeleteFunc(all, func(name string) bool { return exists[name] != exists[e.Name] })
 }
 
-var leadingZeros = lazyregexp.New(`(^|[^0-9])0+([0-9])`)
+var leadingZeros = regexp.MustCompile(`(^|[^0-9])0+([0-9])`)
 
 // similarNames returns known names that differ from a missing name only in leading zeros. If no
 // known name matches, a single missing name can also have a different spelling.
@@ -106,8 +106,8 @@ func similarNames(missing, known []string) []string {
 }
 
 var (
-	exclusiveOptions = lazyregexp.New(`^if any flags in the group .* are set none of the others can be; \[(.*)\] were all set$`)
-	requiredOptions  = lazyregexp.New(`^required flag\(s\) "(.*)" not set$`)
+	exclusiveOptions = regexp.MustCompile(`^if any flags in the group .* are set none of the others can be; \[(.*)\] were all set$`)
+	requiredOptions  = regexp.MustCompile(`^required flag\(s\) "(.*)" not set$`)
 )
 
 // usageText returns the text of a usage error, with texts for administrators instead of the texts

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/finding"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -74,11 +73,18 @@ func (m *match) with(name, value string) *match {
 }
 
 // named returns a match with the named groups of a regular expression, or nil if the text does not match.
-func named(re *lazyregexp.Regexp, text string) *match {
-	if groups := re.Groups(text); groups != nil {
-		return &match{values: groups}
+func named(re *regexp.Regexp, text string) *match {
+	found := re.FindStringSubmatch(text)
+	if found == nil {
+		return nil
 	}
-	return nil
+	groups := map[string]string{}
+	for i, name := range re.SubexpNames() {
+		if name != "" {
+			groups[name] = found[i]
+		}
+	}
+	return &match{values: groups}
 }
 
 const (
@@ -96,7 +102,7 @@ func says(pattern string, phrases ...string) func(*node) *match {
 	for _, phrase := range phrases {
 		pattern += "|" + regexp.QuoteMeta(phrase)
 	}
-	re := lazyregexp.New(pattern)
+	re := regexp.MustCompile(pattern)
 	return func(n *node) *match {
 		if n.status.Failed {
 			output := lines(n.status.Message, outputLines)

@@ -3,9 +3,9 @@ package dns
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -62,7 +62,7 @@ func bindFiles(zones []Zone, includeFile, zoneDir string) []File {
 }
 
 // pathRE matches absolute paths without characters that end a string in BIND's configuration.
-var pathRE = lazyregexp.New(`^/[^"\\\x00-\x1f\x7f]*$`)
+var pathRE = regexp.MustCompile(`^/[^"\\\x00-\x1f\x7f]*$`)
 
 func checkPath(field, path string) error {
 	if path == "" {

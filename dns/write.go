@@ -7,11 +7,10 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Write installs the files of Files, and then removes old zone files of Luna from zoneDir. Files are replaced
@@ -31,7 +30,7 @@ func (f File) InPlace() bool {
 }
 
 // zoneSerial matches the SOA record in the text of [Zone.Master] up to the serial number.
-var zoneSerial = lazyregexp.New(`(?m)^(@\tIN\tSOA\t\S+ \S+ )\d+`)
+var zoneSerial = regexp.MustCompile(`(?m)^(@\tIN\tSOA\t\S+ \S+ )\d+`)
 
 func write(files []File, zoneDir string, group int) error {
 	for _, f := range files {

@@ -15,12 +15,12 @@ package dns
 import (
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
 	miekg "github.com/miekg/dns"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -237,8 +237,8 @@ func (b *builder) network(inv *inventory.Inventory, n *inventory.Network, hosts 
 // plainRE matches names without special characters of zone files, BIND's configuration and paths. ownerRE is for the
 // records in an include. It also allows "*" for wildcards, and "/" for classless delegations (RFC 2317).
 var (
-	plainRE = lazyregexp.New(`^([A-Za-z0-9_-]+\.)+$`)
-	ownerRE = lazyregexp.New(`^([A-Za-z0-9_*/-]+\.)+$`)
+	plainRE = regexp.MustCompile(`^([A-Za-z0-9_-]+\.)+$`)
+	ownerRE = regexp.MustCompile(`^([A-Za-z0-9_*/-]+\.)+$`)
 )
 
 // plain reports whether an absolute name is a domain name without special characters.

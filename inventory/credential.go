@@ -2,10 +2,9 @@ package inventory
 
 import (
 	"iter"
+	"regexp"
 	"slices"
 	"time"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Credential allows a person or a program to use the API of the heads. The heads accept a certificate of a person
@@ -32,7 +31,7 @@ const (
 	MaxCredentialLife = 3 * CredentialLife
 )
 
-var keyRE = lazyregexp.New(`^[0-9a-f]{64}$`)
+var keyRE = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // Check returns an error if a credential cannot have the name, the role or the lifetime.
 func (c *Credential) Check() error {

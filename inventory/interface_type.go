@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -26,8 +26,8 @@ type InterfaceSettings struct {
 
 var (
 	interfaceTypes = []string{plan.TypeEthernet, plan.TypeInfiniBand, plan.TypeBond, plan.TypeBridge, plan.TypeVLAN}
-	bondRE         = lazyregexp.New(`^bond[0-9]+$`)
-	bridgeRE       = lazyregexp.New(`^br[0-9]+$`)
+	bondRE         = regexp.MustCompile(`^bond[0-9]+$`)
+	bridgeRE       = regexp.MustCompile(`^br[0-9]+$`)
 )
 
 // LinkOptions lists the supported options of bonds and bridges. The names are those of the kernel.

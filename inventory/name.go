@@ -2,16 +2,16 @@ package inventory
 
 import (
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
 // nameRE matches names that need no quotes in host names, file names, shell scripts and iPXE scripts. Luna 1.2
 // accepted any text.
-var nameRE = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+var nameRE = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
 const (
 	// MaxName is the longest name.

@@ -3,6 +3,7 @@ package inventory
 import (
 	"cmp"
 	"iter"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,7 +11,6 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/authkeys"
 )
@@ -47,10 +47,10 @@ const maxAccounts = 10_000
 const accountName = `[A-Za-z0-9_][A-Za-z0-9_.@-]{0,30}[A-Za-z0-9_.$-]?`
 
 var (
-	accountRE = lazyregexp.New(`^` + accountName + `$`)
-	agingRE   = lazyregexp.New(`^\d{0,7}(:\d{0,7}){4}$`)
+	accountRE = regexp.MustCompile(`^` + accountName + `$`)
+	agingRE   = regexp.MustCompile(`^\d{0,7}(:\d{0,7}){4}$`)
 	// hashRE matches the hashes of crypt(5) with a prefix, and locked passwords. So a plain password is refused.
-	hashRE = lazyregexp.New(`^[!*]*(\$[0-9a-z]+\$[!-9;-~]+)?$`)
+	hashRE = regexp.MustCompile(`^[!*]*(\$[0-9a-z]+\$[!-9;-~]+)?$`)
 )
 
 // Account returns the account with the given name.

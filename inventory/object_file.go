@@ -4,12 +4,11 @@ import (
 	"encoding/base64"
 	"iter"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // File is a file that nodes get in addition to their osimage. The name is PATH for all nodes, %GROUP:PATH, @TAG:PATH or
@@ -126,8 +125,8 @@ func checkFileName(name string) error {
 }
 
 var (
-	modeRE  = lazyregexp.New(`^0?[0-7]{3,4}$`)
-	ownerRE = lazyregexp.New(`^` + accountName + `(:` + accountName + `)?$`)
+	modeRE  = regexp.MustCompile(`^0?[0-7]{3,4}$`)
+	ownerRE = regexp.MustCompile(`^` + accountName + `(:` + accountName + `)?$`)
 )
 
 // check checks each field alone. No error contains the content.

@@ -3,10 +3,9 @@ package inventory
 import (
 	"cmp"
 	"iter"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Netboot is a netboot entry: a program that nodes can boot in place of their osimage.
@@ -89,8 +88,8 @@ func (inv *Inventory) Netboots() iter.Seq[*Netboot] { return each[Netboot](inv, 
 const pathPart = `\.?\w[\w.+~-]*`
 
 var (
-	netbootFileRE = lazyregexp.New(`^` + pathPart + `(/` + pathPart + `)*$`)
-	sha256RE      = lazyregexp.New(`^[0-9a-f]{64}$`)
+	netbootFileRE = regexp.MustCompile(`^` + pathPart + `(/` + pathPart + `)*$`)
+	sha256RE      = regexp.MustCompile(`^[0-9a-f]{64}$`)
 	// netbootVariables hides the variables that the options of an entry may contain.
 	netbootVariables = strings.NewReplacer("${luna-files}", "x", "${luna-node}", "x", "${netX/mac}", "x", "${netX/mac:hexhyp}", "x")
 )

@@ -2,10 +2,9 @@ package inventory
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"time"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // RedfishState is the knowledge of the heads about the Redfish service in the BMC of a node.
@@ -108,6 +107,6 @@ func (c AcceptCertificates) Validate() error {
 }
 
 var (
-	fingerprint    = lazyregexp.New(`^[0-9a-f]{64}$`)
-	keyFingerprint = lazyregexp.New(`^SHA256:[0-9A-Za-z+/]{43}$`)
+	fingerprint    = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	keyFingerprint = regexp.MustCompile(`^SHA256:[0-9A-Za-z+/]{43}$`)
 )

@@ -2,10 +2,9 @@ package inventory
 
 import (
 	"net/netip"
+	"regexp"
 	"strings"
 	"unicode"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // MaxScript limits the size of a script and of any other long text, in bytes, because every head keeps the state in
@@ -41,7 +40,7 @@ func checkIPv4List(list string) error {
 }
 
 // oidRE matches an object identifier for SNMP tools.
-var oidRE = lazyregexp.New(`^\.?[0-9]+(\.[0-9]+)+$`)
+var oidRE = regexp.MustCompile(`^\.?[0-9]+(\.[0-9]+)+$`)
 
 // hasBreak reports whether a text contains control characters or line breaks. These characters could change the
 // meaning of a command line or of a configuration file.
@@ -73,7 +72,7 @@ func checkCount(object, name, what string, count, most int) error {
 }
 
 // tagRE matches valid tags. A tag must not contain operators of selections.
-var tagRE = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+var tagRE = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
 // checkTags returns an error if a node cannot have the tags.
 func checkTags(node string, tags []string) error {

@@ -3,9 +3,8 @@ package inventory
 import (
 	"encoding/json"
 	"maps"
+	"regexp"
 	"slices"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Vars are free variables for templates, by name. An empty value means no variable. In a [Patch], "vars" replaces all
@@ -19,7 +18,7 @@ const (
 )
 
 // varRE matches the names that a template can write as .Vars.NAME.
-var varRE = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]{0,62}$`)
+var varRE = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]{0,62}$`)
 
 // MarshalJSON writes no variables as an empty object.
 func (v Vars) MarshalJSON() ([]byte, error) {

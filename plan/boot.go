@@ -1,9 +1,9 @@
 package plan
 
 import (
+	"regexp"
 	"strconv"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan/kernopts"
 )
 
@@ -14,7 +14,7 @@ const TokenFile = "/luna.token"
 // the program luna-install.
 const InstallerMark = "luna-install (format 12)"
 
-var installerMarkRE = lazyregexp.New(`luna-install \(format (\d+)\)`)
+var installerMarkRE = regexp.MustCompile(`luna-install \(format (\d+)\)`)
 
 // InstallerFormat returns the format in the InstallerMark of a User-Agent or a program. Installers up to release 2.2.0 have none, and
 // the result is 0.

@@ -2,13 +2,13 @@ package boottest
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/diagnosis"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/node/state"
 )
@@ -19,22 +19,22 @@ const shownLines = 8
 // Patterns for the lines of the console.
 var (
 	// fatal ends a boot.
-	fatal = lazyregexp.New(`Kernel panic - not syncing|(You are in|Entering) (emergency|rescue) mode|Started (emergency|rescue)\.service|Freezing execution|` +
+	fatal = regexp.MustCompile(`Kernel panic - not syncing|(You are in|Entering) (emergency|rescue) mode|Started (emergency|rescue)\.service|Freezing execution|` +
 		released.CannotBoot + `|System halted|bad shim (lock )?signature|Verification failed: \(0x|No bootable (device|option)|UEFI Interactive Shell|Minimal BASH-like line editing`)
-	startEnded = lazyregexp.New(`systemd\[1\]: Startup finished in`)
+	startEnded = regexp.MustCompile(`systemd\[1\]: Startup finished in`)
 	// decisive lines can explain a missing login. The rules for scripts would mistake other errors of services for the cause.
-	decisive = lazyregexp.New(fatal.String() + `|(init|systemd|sshd)\S*: error while loading|sshd_config|Failed to mount|Timed out waiting for device|Out of memory: Killed`)
+	decisive = regexp.MustCompile(fatal.String() + `|(init|systemd|sshd)\S*: error while loading|sshd_config|Failed to mount|Timed out waiting for device|Out of memory: Killed`)
 	// aboutLogin has the errors of the programs that a login needs.
-	aboutLogin = lazyregexp.New(`\b(sshd[\w-]*|mount|ifup)\[\d+\]: |Failed to start|Failed at step|Configuring with /|ordering cycle`)
+	aboutLogin = regexp.MustCompile(`\b(sshd[\w-]*|mount|ifup)\[\d+\]: |Failed to start|Failed at step|Configuring with /|ordering cycle`)
 	// timestamp begins the lines of the kernel and the journal.
-	timestamp = lazyregexp.New(`^.*?\[ *\d+\.\d+\] `)
+	timestamp = regexp.MustCompile(`^.*?\[ *\d+\.\d+\] `)
 )
 
 // matching returns the different lines that match, without their timestamps.
-func matching(lines []string, patterns ...*lazyregexp.Regexp) (found []string) {
+func matching(lines []string, patterns ...*regexp.Regexp) (found []string) {
 	seen := map[string]bool{}
 	for _, line := range lines {
-		if !slices.ContainsFunc(patterns, func(p *lazyregexp.Regexp) bool { return p.MatchString(line) }) {
+		if !slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(line) }) {
 			continue
 		}
 		line = timestamp.ReplaceAllString(line, "")
@@ -46,12 +46,12 @@ func matching(lines []string, patterns ...*lazyregexp.Regexp) (found []string) {
 	return found
 }
 
-var processID = lazyregexp.New(`\[\d+\]| port \d+`)
+var processID = regexp.MustCompile(`\[\d+\]| port \d+`)
 
 func lastLines(lines []string) []string { return lines[max(0, len(lines)-shownLines):] }
 
 // jobLine matches the start and the end of a job. Before version 252, systemd prints only the description of the unit.
-var jobLine = lazyregexp.New(`systemd\[1\]: (Starting|Mounting|Started|Finished|Mounted|Stopped|Listening on|Failed to start|Failed to mount) (.*?)\.*$`)
+var jobLine = regexp.MustCompile(`systemd\[1\]: (Starting|Mounting|Started|Finished|Mounted|Stopped|Listening on|Failed to start|Failed to mount) (.*?)\.*$`)
 
 // unfinished returns a clause with the units that have not finished their start, or "".
 func unfinished(lines []string) string {

@@ -3,10 +3,9 @@ package boottest
 import (
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // This file finds the faults that a unit has on each machine. It reads no messages, because each release of a program can change them.
@@ -48,7 +47,7 @@ func exitsOf(properties map[string]string, journal []string) (exits []exit) {
 	return exits
 }
 
-var commandLine = lazyregexp.New(`argv\[\]=(.*?) ; ignore_errors`)
+var commandLine = regexp.MustCompile(`argv\[\]=(.*?) ; ignore_errors`)
 
 // programOf returns a clause with the command of a service, or "".
 func programOf(properties map[string]string) string {
@@ -99,9 +98,9 @@ var fileSystems = map[string]fileSystem{
 }
 
 var (
-	serverOption = lazyregexp.New(`(^|[ ,-])(addr|ip|mon_addr)=`)
-	fileOption   = lazyregexp.New(`(^|[ ,-])(cred|credentials|secretfile)=`)
-	firstServer  = lazyregexp.New(`^/*(?:\[(.*?)\]|([^:/,]*))`)
+	serverOption = regexp.MustCompile(`(^|[ ,-])(addr|ip|mon_addr)=`)
+	fileOption   = regexp.MustCompile(`(^|[ ,-])(cred|credentials|secretfile)=`)
+	firstServer  = regexp.MustCompile(`^/*(?:\[(.*?)\]|([^:/,]*))`)
 )
 
 func (m mount) hasServerOption() bool { return serverOption.MatchString(m.options) }

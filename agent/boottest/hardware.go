@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -12,7 +13,6 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/image/qemu"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
 )
@@ -35,7 +35,7 @@ type hardware struct {
 	written int64  // bytes that the installation writes to all disks
 }
 
-var mentionsUEFI = lazyregexp.New(`(?i)\b(u?efi|esp)\b|efibootmgr`)
+var mentionsUEFI = regexp.MustCompile(`(?i)\b(u?efi|esp)\b|efibootmgr`)
 
 func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions) (hardware, error) {
 	h := hardware{Machine: qemu.Machine{Name: ownName, Arch: cmp.Or(v.Arch, runtime.GOARCH), Tap: "test0", Variables: "variables"}}
@@ -78,7 +78,7 @@ func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions)
 	return h, nil
 }
 
-var diskName = lazyregexp.New(`/dev/(?:(sd|vd)([a-z])|nvme(\d)n1)`)
+var diskName = regexp.MustCompile(`/dev/(?:(sd|vd)([a-z])|nvme(\d)n1)`)
 
 // addScriptDisks adds the disks that scripts name. Linux names the disks of a bus in their order.
 func (h *hardware) addScriptDisks(scripts string) {
@@ -147,7 +147,7 @@ func (h *hardware) selectCPU(ctx context.Context, kernel string) error {
 }
 
 // needsAVX matches the kernels of the RHEL family since version 10. The builds of AlmaLinux for older CPUs end with _v2.
-var needsAVX = lazyregexp.New(`\.el[1-9]\d.*\.x86_64($|\+)`)
+var needsAVX = regexp.MustCompile(`\.el[1-9]\d.*\.x86_64($|\+)`)
 
 func (h hardware) describe(root string) string {
 	firmware, speed := "BIOS", "emulation"

@@ -14,7 +14,6 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/image/qemu"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/plan"
@@ -212,7 +211,7 @@ func messagesOf(p problem.Problem, console []string) []string {
 	if program == "" {
 		return nil
 	}
-	messages := matching(console, lazyregexp.New(`(^|[ /])`+regexp.QuoteMeta(program)+`: `))
+	messages := matching(console, regexp.MustCompile(`(^|[ /])`+regexp.QuoteMeta(program)+`: `))
 	return lastLines(slices.DeleteFunc(messages, func(line string) bool { return strings.Contains(line, p.Text) }))
 }
 

@@ -9,28 +9,27 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 var (
 	// isBroken matches the faults that only a program can see in its own settings, modules or scripts. Such a message withdraws the
 	// excuse of a unit. All faults that a fact can show are in faults.go.
-	isBroken = lazyregexp.New(`(?i)syntax error|pars(e|ing) error|unrecognized key|bad configuration|unknown directive|incorrect mount option|` +
+	isBroken = regexp.MustCompile(`(?i)syntax error|pars(e|ing) error|unrecognized key|bad configuration|unknown directive|incorrect mount option|` +
 		`error while loading shared|in @INC|ModuleNotFoundError|Key was rejected|Exec format error|Failed to find module|Module \S+ not found`)
 	// lacksSite matches the errors of a program that misses a server or a device.
-	lacksSite = lazyregexp.New(`(?i)no route to host|(network|host) is unreachable|connection refused|(connection|request) timed out|name or service not known|failure in name resolution|` +
+	lacksSite = regexp.MustCompile(`(?i)no route to host|(network|host) is unreachable|connection refused|(connection|request) timed out|name or service not known|failure in name resolution|` +
 		`(could not|couldn't|cannot|can't|unable to|failed to) (resolve|connect|contact|reach)|no such device|no devices? (were )?found|cannot find device|` +
 		`/(dev|sys)/\S+ (no such file|does not exist|directory nonexistent)|communicate with the NVIDIA driver|/(CPUAFFINITY|NUMA_POLICY)`)
 	// forSite matches the usual services for the servers and the hardware of a cluster, whose errors have no common text.
-	forSite = lazyregexp.New(`^(slurm|pbs|lsf|sssd|nslcd|ypbind|winbind|rpc-|nfs|autofs|lnet|lustre|beegfs|gpfs|mmautoload|ceph|iscsi|chrony-wait|ntp|systemd-time-wait|` +
+	forSite = regexp.MustCompile(`^(slurm|pbs|lsf|sssd|nslcd|ypbind|winbind|rpc-|nfs|autofs|lnet|lustre|beegfs|gpfs|mmautoload|ceph|iscsi|chrony-wait|ntp|systemd-time-wait|` +
 		`nvidia|nv_|dcgm|amdgpu|rocm|openibd|opensm|ibacm|rdma|mlnx|mst\.|opa|(open)?ipmi|smart(d|mon)|mcelog|rasdaemon|edac|lm.sensors|cpupower|kdump|watchdog)`)
 	// ofSystemd matches the lines that systemd writes for each unit.
-	ofSystemd = lazyregexp.New(`^(Start(ing|ed)|Stopp(ing|ed)|Mounting|Failed to (start|mount)) |: (Failed with result|Scheduled restart|Start request repeated|Consumed )`)
+	ofSystemd = regexp.MustCompile(`^(Start(ing|ed)|Stopp(ing|ed)|Mounting|Failed to (start|mount)) |: (Failed with result|Scheduled restart|Start request repeated|Consumed )`)
 
-	brokenCycle = lazyregexp.New(`deleted to break ordering cycle`)
+	brokenCycle = regexp.MustCompile(`deleted to break ordering cycle`)
 	// ignored matches the faults after which systemd continues without a failed unit.
-	ignored     = lazyregexp.New(`Timed out waiting for device|/etc/systemd/\S+ Unknown (key|lvalue)`)
-	unitFailure = lazyregexp.New(`systemd\[1\]: (\S+): Failed with result`)
+	ignored     = regexp.MustCompile(`Timed out waiting for device|/etc/systemd/\S+ Unknown (key|lvalue)`)
+	unitFailure = regexp.MustCompile(`systemd\[1\]: (\S+): Failed with result`)
 )
 
 // unitChecks returns a check for each unit with a problem.
@@ -84,7 +83,7 @@ func failedUnits(console []string) (names []string) {
 
 // aboutUnit returns the errors in the file of a unit, and before the start of its program. The journal of the unit can lack both.
 func aboutUnit(console []string, name string) (lines []string) {
-	about := lazyregexp.New(`\S*/` + regexp.QuoteMeta(name) + `\S*:\d+: .*| ` + regexp.QuoteMeta(name) + `: (Failed (at step|to)|.*Refusing).*`)
+	about := regexp.MustCompile(`\S*/` + regexp.QuoteMeta(name) + `\S*:\d+: .*| ` + regexp.QuoteMeta(name) + `: (Failed (at step|to)|.*Refusing).*`)
 	for _, line := range matching(console, about) {
 		lines = append(lines, strings.TrimSpace(about.FindString(line)))
 	}
@@ -179,7 +178,7 @@ func (u unit) problem(started bool) string {
 func (u unit) judge(problem string, allowed []string) api.TestCheck {
 	own := slices.DeleteFunc(slices.Clone(u.journal), ofSystemd.MatchString)
 	c := warning("unit "+u.name, problem)
-	c.Output = lastLines(matching(own, lazyregexp.New("")))
+	c.Output = lastLines(matching(own, regexp.MustCompile("")))
 	broken := slices.Concat(u.faults, matching(own, isBroken))
 	switch {
 	case isAllowed(u.name, allowed):

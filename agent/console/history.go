@@ -2,12 +2,11 @@ package console
 
 import (
 	"bytes"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 const (
@@ -71,7 +70,7 @@ func (h *history) text(lines int) []byte {
 }
 
 // escapes matches the control sequences of terminals (ECMA-48): colours, positions and titles.
-var escapes = lazyregexp.New("\x1b(?:\\[[0-?]*[ -/]*[@-~]|\\][^\x07\x1b]*(?:\x07|\x1b\\\\)?|[ -/]*[0-~])")
+var escapes = regexp.MustCompile("\x1b(?:\\[[0-?]*[ -/]*[@-~]|\\][^\x07\x1b]*(?:\x07|\x1b\\\\)?|[ -/]*[0-~])")
 
 // lastLines returns the last lines of console output as printable text.
 func lastLines(text []byte, limit int) []string {

@@ -6,18 +6,17 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 const journalTimeout = 3 * time.Second
 
 // harmless matches the beginning of a line of the journal, as far as the text comes from source code.
-var harmless = lazyregexp.New(`^\d\S+ \S+ (?:systemd\[1\]: .*|luna\[\d+\]: (?:` + strings.Join([]string{
+var harmless = regexp.MustCompile(`^\d\S+ \S+ (?:systemd\[1\]: .*|luna\[\d+\]: (?:` + strings.Join([]string{
 	`level=\w+ msg=(?:"[^"]*"|\w+)`,
 	`\{"level":"\w+","msg":"[^"]*"`,
 	`panic:(?: runtime error: .*)?`,
@@ -49,7 +48,7 @@ func Journal(ctx context.Context) (string, error) {
 	return strings.Join(lines, "\n"), nil
 }
 
-var prettyName = lazyregexp.New(`(?m)^PRETTY_NAME="?([^"\n]*)`)
+var prettyName = regexp.MustCompile(`(?m)^PRETTY_NAME="?([^"\n]*)`)
 
 // System names the distribution, the kernel and the architecture of the local machine.
 func System() string {

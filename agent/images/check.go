@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/image/artifact"
 	"github.com/clustervision/luna/image/imagecheck"
 	"github.com/clustervision/luna/image/initrd"
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // check finds the problems of the tree before the long work starts.
@@ -51,8 +51,8 @@ func (p *packer) warnOfNewerKernel() {
 
 var (
 	// notFlavour matches the words that come and go with updates: 6.12.9+deb13-amd64 follows 6.1.0-9-amd64.
-	notFlavour  = lazyregexp.New(`\b(deb|bpo|rc)[0-9u]*\b`)
-	flavourWord = lazyregexp.New(`[0-9]+k\b|[a-zA-Z]+`)
+	notFlavour  = regexp.MustCompile(`\b(deb|bpo|rc)[0-9u]*\b`)
+	flavourWord = regexp.MustCompile(`[0-9]+k\b|[a-zA-Z]+`)
 )
 
 // sameFlavour compares the words of two kernel versions, such as cloud, rt, debug, generic or 64k.

@@ -5,12 +5,12 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -18,26 +18,26 @@ import (
 const window = 8
 
 // assigned matches the value in NAME=VALUE and NAME: VALUE.
-var assigned = lazyregexp.New(`[=:]\s*["']?([^\s"';:=]+)`)
+var assigned = regexp.MustCompile(`[=:]\s*["']?([^\s"';:=]+)`)
 
 // shapes match the secrets that no head stores. The first group is the secret, if the group has a character of each class.
 var shapes = []struct {
-	*lazyregexp.Regexp
+	*regexp.Regexp
 	classes []func(rune) bool
 }{
-	{lazyregexp.New(`(?s)BEGIN [A-Z ]*PRIVATE KEY-----(.*?)(?:-----END|$)`), nil},
-	{lazyregexp.New(`(\$(?:[1567y]|2[abxy]|gy)\$[\w./$=]+)`), nil}, // hashes of crypt(5)
-	{lazyregexp.New(`luna1\.([\w.-]+)`), nil},                      // join tokens
-	{lazyregexp.New(`://(\S+)@`), nil},
-	{lazyregexp.New(`://[^\s?]+\?([^\s"]+)`), nil},
-	{lazyregexp.New(`(?i)(?:pass|passwd|password|secret|token|ticket|key)=("[^"\n]*"|'[^'\n]*'|\S+)`), nil},
-	{lazyregexp.New(`msg=audit .*? result="[\w-]+: (.*)`), nil}, // a refusal can repeat a value that was never stored
-	{lazyregexp.New(`(?:Bearer|Authorization: \w+) (\S+)`), nil},
-	{lazyregexp.New(`(?m)(?:^|[\]:] |\\n|")\++ [^\s=]+[ =](.+)`), nil},                            // arguments in the output of set -x
-	{lazyregexp.New(`([\w-]{32,})`), []func(rune) bool{unicode.IsUpper, unicode.IsLower}},         // boot tokens, tickets, keys of links
-	{lazyregexp.New(`([A-Za-z0-9+/]{40,})`), []func(rune) bool{unicode.IsUpper, unicode.IsLower}}, // lines of keys
+	{regexp.MustCompile(`(?s)BEGIN [A-Z ]*PRIVATE KEY-----(.*?)(?:-----END|$)`), nil},
+	{regexp.MustCompile(`(\$(?:[1567y]|2[abxy]|gy)\$[\w./$=]+)`), nil}, // hashes of crypt(5)
+	{regexp.MustCompile(`luna1\.([\w.-]+)`), nil},                      // join tokens
+	{regexp.MustCompile(`://(\S+)@`), nil},
+	{regexp.MustCompile(`://[^\s?]+\?([^\s"]+)`), nil},
+	{regexp.MustCompile(`(?i)(?:pass|passwd|password|secret|token|ticket|key)=("[^"\n]*"|'[^'\n]*'|\S+)`), nil},
+	{regexp.MustCompile(`msg=audit .*? result="[\w-]+: (.*)`), nil}, // a refusal can repeat a value that was never stored
+	{regexp.MustCompile(`(?:Bearer|Authorization: \w+) (\S+)`), nil},
+	{regexp.MustCompile(`(?m)(?:^|[\]:] |\\n|")\++ [^\s=]+[ =](.+)`), nil},                            // arguments in the output of set -x
+	{regexp.MustCompile(`([\w-]{32,})`), []func(rune) bool{unicode.IsUpper, unicode.IsLower}},         // boot tokens, tickets, keys of links
+	{regexp.MustCompile(`([A-Za-z0-9+/]{40,})`), []func(rune) bool{unicode.IsUpper, unicode.IsLower}}, // lines of keys
 	// Derived passwords of BMCs, also of deleted nodes and of replaced keys.
-	{lazyregexp.New(`([2-9A-HJ-NP-Za-km-z@]{16,})`), []func(rune) bool{unicode.IsUpper, unicode.IsLower, unicode.IsDigit}},
+	{regexp.MustCompile(`([2-9A-HJ-NP-Za-km-z@]{16,})`), []func(rune) bool{unicode.IsUpper, unicode.IsLower, unicode.IsDigit}},
 }
 
 // cleaner indexes the report instead of the secrets, because secret files can be much larger than a report.
@@ -131,7 +131,7 @@ func (c cleaner) learnProse(inv *inventory.Inventory, line string) {
 }
 
 // attribute matches a key and its value in a log.
-var attribute = lazyregexp.New(`([\w.]+=)(?:"(?:\\.|[^"\\\n])*"?|\S*)`)
+var attribute = regexp.MustCompile(`([\w.]+=)(?:"(?:\\.|[^"\\\n])*"?|\S*)`)
 
 // showOwnWords unmarks the parts of a log that come from source code: keys and messages.
 func showOwnWords(log string, hidden []bool) {

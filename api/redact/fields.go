@@ -9,11 +9,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan/kernopts"
 )
@@ -34,7 +34,7 @@ var publicOptions = strings.Fields(`
 	debug noapic nomodeset nosmt quiet rd.debug rd.shell rhgb ro rw single splash`)
 
 // namedOption matches a kernel option whose first part is a name. Other words can be parts of a secret.
-var namedOption = lazyregexp.New(`^[a-z][a-z0-9_.-]*=[^=]`)
+var namedOption = regexp.MustCompile(`^[a-z][a-z0-9_.-]*=[^=]`)
 
 // maxList limits the elements of a list in a tree.
 const maxList = 1000

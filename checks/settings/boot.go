@@ -2,18 +2,18 @@ package settings
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/internal/finding"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
 // This file has the faults of the settings that osimages, groups and nodes determine together: the version and the kernel options.
 
-var versionID = lazyregexp.New(`^[0-9a-f]{16}$`)
+var versionID = regexp.MustCompile(`^[0-9a-f]{16}$`)
 
 // ofWithdrawn returns the faults of the withdrawn versions.
 func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {

@@ -3,11 +3,11 @@ package settings
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/boot/method"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan/kernopts"
@@ -76,8 +76,8 @@ func ofNetbootOptions(inv *inventory.Inventory, s scope) []fault {
 
 var (
 	// servedPath captures a path below the files of an entry, or matches a comment of a script.
-	servedPath   = lazyregexp.New(`(?m)^\s*#.*|\$\{luna-files\}/+((?:[\w.+~/-]|\$\{[^}]*\})+)`)
-	ipxeVariable = lazyregexp.New(`\$\{[^}]*\}`)
+	servedPath   = regexp.MustCompile(`(?m)^\s*#.*|\$\{luna-files\}/+((?:[\w.+~/-]|\$\{[^}]*\})+)`)
+	ipxeVariable = regexp.MustCompile(`\$\{[^}]*\}`)
 )
 
 // missingFiles lists the paths in a text that are neither a file of the entry nor a directory with files.

@@ -3,10 +3,10 @@ package settings
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
@@ -57,4 +57,4 @@ func bracketHint(name string) string {
 	return fmt.Sprintf("'%s' looks like a range: write %s[%s-%s]", name, prefix, first, last)
 }
 
-var withoutBrackets = lazyregexp.New(`^(.*\D)(\d{3,})-(\d{3,})$`)
+var withoutBrackets = regexp.MustCompile(`^(.*\D)(\d{3,})-(\d{3,})$`)

@@ -3,6 +3,7 @@ package input
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,7 +11,6 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/clustervision/luna/cli/spelling"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -47,38 +47,38 @@ const (
 
 // usualTitles are the titles in the sheets of vendors, in lower case, without blanks and punctuation.
 var usualTitles = []struct {
-	pattern *lazyregexp.Regexp
+	pattern *regexp.Regexp
 	key     string
 	rank    rank
 }{
-	{lazyregexp.New(`^(host|node|server|computer|machine)?names?$`), "name", certain},
-	{lazyregexp.New(`^(host|node|server|systemname|devicename|fqdn)s?$`), "name", likely},
-	{lazyregexp.New(`^((` + bmcWords + `)[0-9]*)+(lan|nic|port)?1?mac(address|id)?$|^mac(address)?(` + bmcWords + `)+$`), "bmc_mac", certain},
-	{lazyregexp.New(`^((` + bmcWords + `)[0-9]*)+(ip|ipv4)?(address)?$|^ip(address)?(` + bmcWords + `)+$`), inventory.BMC, certain},
-	{lazyregexp.New(`^(` + bootWords + `)?(mac(address|id)?|hwaddress|hardwareaddress)(` + bootWords + `)?$`), "mac", certain},
-	{lazyregexp.New(`^` + cardWords + `mac(address|id)?[0-9]*$|^mac(address)?` + cardWords + `$`), "mac", likely},
-	{lazyregexp.New(`^(` + bootWords + `)?(ip|ipv4)(address)?$|^bootif$`), inventory.BootIF, certain},
-	{lazyregexp.New(`^` + cardWords + `(ip|ipv4)(address)?$`), inventory.BootIF, likely},
-	{lazyregexp.New(`^` + loginOf + `(` + userWords + `)$`), userKey, certain},
-	{lazyregexp.New(`^` + loginOf + `(` + passwordWords + `)$`), passwordKey, certain},
-	{lazyregexp.New(`^rack(name|id|no|number)?$`), rackColumn, certain},
-	{lazyregexp.New(`^switchname$`), "switch", certain},
-	{lazyregexp.New(`^switchport$`), "port", certain},
-	{lazyregexp.New(`^nodegroup$|^groupname$`), "group", certain},
+	{regexp.MustCompile(`^(host|node|server|computer|machine)?names?$`), "name", certain},
+	{regexp.MustCompile(`^(host|node|server|systemname|devicename|fqdn)s?$`), "name", likely},
+	{regexp.MustCompile(`^((` + bmcWords + `)[0-9]*)+(lan|nic|port)?1?mac(address|id)?$|^mac(address)?(` + bmcWords + `)+$`), "bmc_mac", certain},
+	{regexp.MustCompile(`^((` + bmcWords + `)[0-9]*)+(ip|ipv4)?(address)?$|^ip(address)?(` + bmcWords + `)+$`), inventory.BMC, certain},
+	{regexp.MustCompile(`^(` + bootWords + `)?(mac(address|id)?|hwaddress|hardwareaddress)(` + bootWords + `)?$`), "mac", certain},
+	{regexp.MustCompile(`^` + cardWords + `mac(address|id)?[0-9]*$|^mac(address)?` + cardWords + `$`), "mac", likely},
+	{regexp.MustCompile(`^(` + bootWords + `)?(ip|ipv4)(address)?$|^bootif$`), inventory.BootIF, certain},
+	{regexp.MustCompile(`^` + cardWords + `(ip|ipv4)(address)?$`), inventory.BootIF, likely},
+	{regexp.MustCompile(`^` + loginOf + `(` + userWords + `)$`), userKey, certain},
+	{regexp.MustCompile(`^` + loginOf + `(` + passwordWords + `)$`), passwordKey, certain},
+	{regexp.MustCompile(`^rack(name|id|no|number)?$`), rackColumn, certain},
+	{regexp.MustCompile(`^switchname$`), "switch", certain},
+	{regexp.MustCompile(`^switchport$`), "port", certain},
+	{regexp.MustCompile(`^nodegroup$|^groupname$`), "group", certain},
 }
 
 var (
-	punctuation   = lazyregexp.New(`[^\pL\pN]+`)
-	addressWord   = lazyregexp.New(`add?r(ess(es|e|en)?)?`)
-	digits        = lazyregexp.New(`[0-9]+`)
-	macWord       = lazyregexp.New(`(?i)(^|[^a-z])mac($|[^a-z])`)
-	bmcWord       = lazyregexp.New(`(?i)(^|[^a-z])(` + bmcWords + `)($|[^a-z])`)
-	variableTitle = lazyregexp.New(`^vars\.[A-Za-z_][A-Za-z0-9_]{0,62}$`)
+	punctuation   = regexp.MustCompile(`[^\pL\pN]+`)
+	addressWord   = regexp.MustCompile(`add?r(ess(es|e|en)?)?`)
+	digits        = regexp.MustCompile(`[0-9]+`)
+	macWord       = regexp.MustCompile(`(?i)(^|[^a-z])mac($|[^a-z])`)
+	bmcWord       = regexp.MustCompile(`(?i)(^|[^a-z])(` + bmcWords + `)($|[^a-z])`)
+	variableTitle = regexp.MustCompile(`^vars\.[A-Za-z_][A-Za-z0-9_]{0,62}$`)
 	// The two parts of a title in a header of two rows.
-	addressTitle = lazyregexp.New(`^(mac|ip|ipv4)(address)?$`)
-	loginTitle   = lazyregexp.New(`^(default)?(` + userWords + `|` + passwordWords + `)$`)
-	cardTitle    = lazyregexp.New(`^(` + bmcWords + `|` + bootWords + `|(lan|nic|eth|eno|lom|port)[0-9]*)[0-9]*$`)
-	otherDevice  = lazyregexp.New(`(?i)(^|[^a-z])(mgmt|management|ib|infiniband|hca|switch|pdu)($|[^a-z])`)
+	addressTitle = regexp.MustCompile(`^(mac|ip|ipv4)(address)?$`)
+	loginTitle   = regexp.MustCompile(`^(default)?(` + userWords + `|` + passwordWords + `)$`)
+	cardTitle    = regexp.MustCompile(`^(` + bmcWords + `|` + bootWords + `|(lan|nic|eth|eno|lom|port)[0-9]*)[0-9]*$`)
+	otherDevice  = regexp.MustCompile(`(?i)(^|[^a-z])(mgmt|management|ib|infiniband|hca|switch|pdu)($|[^a-z])`)
 )
 
 // squash returns a title in lower case, without blanks and punctuation, and with one spelling of "address".

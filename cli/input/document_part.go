@@ -2,10 +2,9 @@ package input
 
 import (
 	"bytes"
+	"regexp"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // continues reports whether the part continues the last section of the part before.
@@ -34,9 +33,9 @@ type yamlPart struct {
 
 var (
 	// sectionLine matches the first line of a section.
-	sectionLine = lazyregexp.New(`^[a-z]+: *(#.*)?$`)
+	sectionLine = regexp.MustCompile(`^[a-z]+: *(#.*)?$`)
 	// blockHeader matches the beginning of a text with several lines.
-	blockHeader = lazyregexp.New(`^[|>][-+1-9]{0,2}( +#.*)?$`)
+	blockHeader = regexp.MustCompile(`^[|>][-+1-9]{0,2}( +#.*)?$`)
 )
 
 // exceedsText reports whether a document has more than limit bytes without its indentation. Escape sequences count less,

@@ -5,15 +5,14 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // gluedComment matches a comment without a blank after the sign. Such a comment is probably the rest of a password.
-var gluedComment = lazyregexp.New(`^#\S`)
+var gluedComment = regexp.MustCompile(`^#\S`)
 
 // yamlMarks has the syntax in a file that the nodes of the parser do not show.
 type yamlMarks struct {
@@ -39,7 +38,7 @@ func marksOf(text []byte) yamlMarks {
 	return m
 }
 
-var aliasRE = lazyregexp.New(`\*([\w-]+)`)
+var aliasRE = regexp.MustCompile(`\*([\w-]+)`)
 
 // checkSecret returns an error if YAML has taken a part of a secret for its own syntax. Numbers and words such as yes need no
 // check, because a text field gets them as they are written.

@@ -5,13 +5,13 @@ import (
 	"encoding"
 	"net/netip"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -181,7 +181,7 @@ func (r *documentReader) expandMerges(n *yaml.Node) error {
 }
 
 // decimal matches a whole number. YAML 1.1 would read a number with a leading zero as octal. Programs write 12.0 for 12.
-var decimal = lazyregexp.New(`^([-+]?[0-9]+)(\.0)?$`)
+var decimal = regexp.MustCompile(`^([-+]?[0-9]+)(\.0)?$`)
 
 func (r *documentReader) scalar(n *yaml.Node, t reflect.Type) (any, error) {
 	if n.Tag == "!!null" {

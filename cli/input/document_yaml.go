@@ -5,12 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // parseYAMLDocument reads a document in parts of about size bytes. If the parts are not independent, for example because of an
@@ -101,7 +100,7 @@ type syntaxError struct{ error }
 func (e syntaxError) Unwrap() error { return e.error }
 
 // yamlLine matches the errors of yaml.v3 that contain a line number.
-var yamlLine = lazyregexp.New(`(?s)^yaml: line ([0-9]+): (.*)$`)
+var yamlLine = regexp.MustCompile(`(?s)^yaml: line ([0-9]+): (.*)$`)
 
 func shiftLines(n *yaml.Node, shift int) {
 	n.Line += shift
@@ -111,17 +110,17 @@ func shiftLines(n *yaml.Node, shift int) {
 }
 
 // looksLikeJSON matches the beginning of a JSON document, also after a comment, which JSON does not allow.
-var looksLikeJSON = lazyregexp.New(`^\s*(\{\s*["/]|/[/*])`)
+var looksLikeJSON = regexp.MustCompile(`^\s*(\{\s*["/]|/[/*])`)
 
 // pasted are texts that come with a copy from a web page or a word processor, and that are hard to see in an error of the parser.
 var pasted = []struct {
-	pattern *lazyregexp.Regexp
+	pattern *regexp.Regexp
 	advice  string
 }{
-	{lazyregexp.New("^```"), "a code fence: delete the line"},
-	{lazyregexp.New(`^[^:#]*:?[\x{a0}\x{2007}\x{202f}\x{3000}]`), "a no-break space: replace it with a blank"},
-	{lazyregexp.New(`^[^:#]*[“”]`), `typographic quotes: replace them with "`},
-	{lazyregexp.New(`^ *\t[^"{}\[\]]*$`), "a tab in its indentation: YAML needs blanks"},
+	{regexp.MustCompile("^```"), "a code fence: delete the line"},
+	{regexp.MustCompile(`^[^:#]*:?[\x{a0}\x{2007}\x{202f}\x{3000}]`), "a no-break space: replace it with a blank"},
+	{regexp.MustCompile(`^[^:#]*[“”]`), `typographic quotes: replace them with "`},
+	{regexp.MustCompile(`^ *\t[^"{}\[\]]*$`), "a tab in its indentation: YAML needs blanks"},
 }
 
 // withCause returns a better error for a file that is neither YAML nor JSON.

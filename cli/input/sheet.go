@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -148,10 +148,10 @@ func noHeader(file string, rows []row) error {
 		strings.ToValidUTF8(strings.Join(r.cells, ", "), "?"))
 }
 
-var yamlKey = lazyregexp.New(`^[a-z][\w ]*: |:$`)
+var yamlKey = regexp.MustCompile(`^[a-z][\w ]*: |:$`)
 
 // separatorLine matches the first line with which a file tells Excel its delimiter.
-var separatorLine = lazyregexp.New(`^"?sep=([,;\t|])"?[,;\t]*\n`)
+var separatorLine = regexp.MustCompile(`^"?sep=([,;\t|])"?[,;\t]*\n`)
 
 // csvSheet finds the delimiter and the header of a table in a text file. The best header determines the delimiter.
 func (o *TableOptions) csvSheet(file string, content []byte) (*sheet, error) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,7 +19,6 @@ import (
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
@@ -124,10 +124,10 @@ func (t *tableReader) notes() (notes []string) {
 }
 
 // totalRow matches the name in a row with sums.
-var totalRow = lazyregexp.New(`(?i)^((grand|sub) ?)?(totals?|sum|summe|gesamt):?$`)
+var totalRow = regexp.MustCompile(`(?i)^((grand|sub) ?)?(totals?|sum|summe|gesamt):?$`)
 
 // rowNumber matches a first cell that begins with #, but is no comment.
-var rowNumber = lazyregexp.New(`^#[0-9]+$`)
+var rowNumber = regexp.MustCompile(`^#[0-9]+$`)
 
 // isComment reports whether a row is a comment. In a skipped column, #1 is a number.
 func (t *tableReader) isComment(r row) bool {
@@ -269,13 +269,13 @@ func (t *tableReader) readRow(r row) (name string, n inventory.Patch[inventory.N
 
 // What spreadsheets and their users write instead of a value.
 var (
-	formulaError = lazyregexp.New(`^#(N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!|NULL!|SPILL!|#+)$`)
-	noValue      = lazyregexp.New(`(?i)^([-–—]+|n/a)$`)
-	forcedText   = lazyregexp.New(`^="(.*)"$`)
-	wholeNumber  = lazyregexp.New(`^([0-9]+)\.0$`)
+	formulaError = regexp.MustCompile(`^#(N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!|NULL!|SPILL!|#+)$`)
+	noValue      = regexp.MustCompile(`(?i)^([-–—]+|n/a)$`)
+	forcedText   = regexp.MustCompile(`^="(.*)"$`)
+	wholeNumber  = regexp.MustCompile(`^([0-9]+)\.0$`)
 	// A spreadsheet converts the port 1/1 to a date, and a MAC address of digits to a number.
-	date       = lazyregexp.New(`(?i)^([0-9]{1,2}[-. ]+)?(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-. ]+[0-9]{1,4})?$|^[0-9]{1,2}[-./][0-9]{1,2}[-./](19|20)[0-9]{2}$|^(20)?[0-9]{2}-[0-9]{2}-[0-9]{2}$`)
-	damagedMAC = lazyregexp.New(`^[0-9]{5,11}$|^[0-9][.,][0-9]+[eE]\+?[0-9]+$`)
+	date       = regexp.MustCompile(`(?i)^([0-9]{1,2}[-. ]+)?(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-. ]+[0-9]{1,4})?$|^[0-9]{1,2}[-./][0-9]{1,2}[-./](19|20)[0-9]{2}$|^(20)?[0-9]{2}-[0-9]{2}-[0-9]{2}$`)
+	damagedMAC = regexp.MustCompile(`^[0-9]{5,11}$|^[0-9][.,][0-9]+[eE]\+?[0-9]+$`)
 )
 
 // cellValue returns the value that a cell means for a key. "" is no value.

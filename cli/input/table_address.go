@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"regexp"
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -42,7 +42,7 @@ func (t *tableReader) setAddresses(n *inventory.Patch[inventory.NodeSpec], iface
 	return n.Set("interfaces", b)
 }
 
-var leadingZeros = lazyregexp.New(`\b0+([0-9])`)
+var leadingZeros = regexp.MustCompile(`\b0+([0-9])`)
 
 // parsePadded parses an address that can have leading zeros, such as 010.030.000.001. Other texts give the zero address.
 func parsePadded(text string) netip.Addr {

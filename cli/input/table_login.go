@@ -3,11 +3,11 @@ package input
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
@@ -19,8 +19,8 @@ const (
 
 // The texts that a spreadsheet writes to CSV after it has taken a password for something else.
 var (
-	exponent    = lazyregexp.New(`^-?[0-9]([.,][0-9]+)?E[-+][0-9]{2,3}$`)
-	changedText = lazyregexp.New(`^(` + strings.Join([]string{
+	exponent    = regexp.MustCompile(`^-?[0-9]([.,][0-9]+)?E[-+][0-9]{2,3}$`)
+	changedText = regexp.MustCompile(`^(` + strings.Join([]string{
 		`[1-9][0-9]{14}0+`,                    // a number keeps 15 digits
 		`-?[0-9]+([.,][0-9]+)+%?`,             // without the zeros at the end
 		`[0-9]{1,2}(:[0-9]{2}){1,2}( [AP]M)?`, // a time
@@ -29,7 +29,7 @@ var (
 		`'[0-9]+`, // the apostrophe can be the mark for a text
 	}, "|") + `)$`)
 	// plainNumber matches a number that may have lost its leading zeros.
-	plainNumber = lazyregexp.New(`^[1-9][0-9]*$`)
+	plainNumber = regexp.MustCompile(`^[1-9][0-9]*$`)
 )
 
 // checkLogin returns an error if a cell of a login may differ from what the user has meant.

@@ -2,10 +2,10 @@ package input
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -15,7 +15,7 @@ const (
 	varsKey    = "vars."    // before the name of a variable
 )
 
-var notInTag = lazyregexp.New(`[^A-Za-z0-9._-]+`)
+var notInTag = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
 
 // RackTag returns the tag for the name of a rack, or "" for a name without letters and digits. "R 3" gives rackR-3, and "Rack 3" rack3.
 func RackTag(name string) string {

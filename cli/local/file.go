@@ -8,11 +8,11 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 
 	"github.com/clustervision/luna/cli/input"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -27,7 +27,7 @@ const (
 const templateSuffix = ".tmpl"
 
 // editorFileRE matches the backups and the swap files of editors.
-var editorFileRE = lazyregexp.New(`~$|^\..*\.sw[a-p]$|^#.*#$|^\.#`)
+var editorFileRE = regexp.MustCompile(`~$|^\..*\.sw[a-p]$|^#.*#$|^\.#`)
 
 // File is a regular file or a symbolic link.
 type File struct {

@@ -3,10 +3,9 @@ package local
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // SSHD has the settings of the local sshd for logins by key.
@@ -18,9 +17,9 @@ type SSHD struct {
 }
 
 var (
-	settingRE = lazyregexp.New(`^\s*(\w+)[\s=]+(.*)`)
-	valueRE   = lazyregexp.New(`"[^"]*"|#.*|\S+`)
-	ruleRE    = lazyregexp.New(`(?i)^((Allow|Deny)(Users|Groups)|RevokedKeys|AuthorizedKeys(File|Command)|ForceCommand|ChrootDirectory|AuthenticationMethods|TrustedUserCAKeys) ` +
+	settingRE = regexp.MustCompile(`^\s*(\w+)[\s=]+(.*)`)
+	valueRE   = regexp.MustCompile(`"[^"]*"|#.*|\S+`)
+	ruleRE    = regexp.MustCompile(`(?i)^((Allow|Deny)(Users|Groups)|RevokedKeys|AuthorizedKeys(File|Command)|ForceCommand|ChrootDirectory|AuthenticationMethods|TrustedUserCAKeys) ` +
 		`|^PubkeyAuthentication no$|^PermitRootLogin (no|forced-commands-only)$`)
 )
 

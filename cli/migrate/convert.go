@@ -7,10 +7,10 @@ import (
 	"maps"
 	"net/netip"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
@@ -159,7 +159,7 @@ func (c *converter) member(n *node) *member {
 	return m
 }
 
-var notInVariable = lazyregexp.New(`[^A-Za-z0-9_]`)
+var notInVariable = regexp.MustCompile(`[^A-Za-z0-9_]`)
 
 // variables returns the variables of a node with names that templates can use. Readers can see variables, so passwords are left out.
 func (c *converter) variables(n *node) map[string]value {
@@ -183,7 +183,7 @@ func (c *converter) variables(n *node) map[string]value {
 	return vars
 }
 
-var secretName = lazyregexp.New(`(?i)passw|passphrase|(^|[^a-z])pass$|pwd?$|secret|token|credential|(private|api|munge).?key`)
+var secretName = regexp.MustCompile(`(?i)passw|passphrase|(^|[^a-z])pass$|pwd?$|secret|token|credential|(private|api|munge).?key`)
 
 // osimage returns the osimage of a node, and adds a missing osimage without a tree.
 func (c *converter) osimage(n *member) string {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -82,7 +82,7 @@ func (c *converter) resolve(v value) (netip.Addr, bool) {
 	return a, true
 }
 
-var hostWord = lazyregexp.New(`[\w./-]+`)
+var hostWord = regexp.MustCompile(`[\w./-]+`)
 
 // addRecords adds DNS records for the names of the other program that mounts, variables and kernel options use.
 func (c *converter) addRecords(members []*member) {

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan/bootfiles"
 )
@@ -17,8 +17,8 @@ import (
 const localtime = "/etc/localtime"
 
 var (
-	zoneName       = lazyregexp.New(`^[\w+-]+(/[\w+-]+)*$`)
-	passwordOption = lazyregexp.New(`(?i)\b(pass\w*|secret)=`)
+	zoneName       = regexp.MustCompile(`^[\w+-]+(/[\w+-]+)*$`)
+	passwordOption = regexp.MustCompile(`(?i)\b(pass\w*|secret)=`)
 )
 
 // addFiles adds the files for the nodes of a group.

@@ -9,9 +9,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"regexp"
 
 	"github.com/clustervision/luna/cli/input"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -29,11 +29,11 @@ const (
 )
 
 var (
-	warewulfKey = lazyregexp.New(`(?m)^["']?(WW_INTERNAL|nodeprofiles|nodes)["']? *:(\s|$)`)
+	warewulfKey = regexp.MustCompile(`(?m)^["']?(WW_INTERNAL|nodeprofiles|nodes)["']? *:(\s|$)`)
 	// exportKey matches the keys of a node in the YAML of wwctl node export, which has only nodes.
-	exportKey = lazyregexp.New(`(?m)^\S+:\n(.*\n)*? +(network devices|image name|container name|profiles):(\s|$)`)
-	lunaKey   = lazyregexp.New(`(?m)^["']?luna["']? *:`)
-	xcatLine  = lazyregexp.New(`(?m)^(# <xCAT data object stanza file>|[ \t]*objtype[ \t]*=|Object name: )`)
+	exportKey = regexp.MustCompile(`(?m)^\S+:\n(.*\n)*? +(network devices|image name|container name|profiles):(\s|$)`)
+	lunaKey   = regexp.MustCompile(`(?m)^["']?luna["']? *:`)
+	xcatLine  = regexp.MustCompile(`(?m)^(# <xCAT data object stanza file>|[ \t]*objtype[ \t]*=|Object name: )`)
 )
 
 // Recognize returns the program that has written a file, or "".

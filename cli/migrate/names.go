@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
-var notInName = lazyregexp.New(`[^A-Za-z0-9._-]+`)
+var notInName = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
 
 // nameFrom returns a valid name with room for a suffix. The result is "" for a text without letters and digits.
 func nameFrom(text string) string {

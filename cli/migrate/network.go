@@ -6,11 +6,11 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -219,7 +219,7 @@ func (c *converter) servers(object string, values ...value) (list []netip.Addr) 
 	return list
 }
 
-var domainName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9.-]*[A-Za-z][0-9]*$`)
+var domainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9.-]*[A-Za-z][0-9]*$`)
 
 // timeServers is servers with a command for each name outside of the file, because a network stores only addresses.
 func (c *converter) timeServers(object string, n *network, values []value) []netip.Addr {

@@ -4,17 +4,17 @@ import (
 	"cmp"
 	"maps"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
 // maxReserved is the limit of a cluster for the reserved addresses of a network.
 const maxReserved = 10_000
 
-var addressPatterns = []*lazyregexp.Regexp{lazyregexp.New(`[0-9]+(\.[0-9]+){3}`), lazyregexp.New(`(?i)[0-9a-f]+:[0-9a-f:]+`)}
+var addressPatterns = []*regexp.Regexp{regexp.MustCompile(`[0-9]+(\.[0-9]+){3}`), regexp.MustCompile(`(?i)[0-9a-f]+:[0-9a-f:]+`)}
 
 // mention records the IP addresses in a value. The ends of a range are no machines, and a secret must not become visible.
 func (b *ledger) mention(v value) {

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan/disklayout"
 )
 
@@ -102,7 +102,7 @@ func (d *disk) take(f nodeFields, keys ...string) value {
 }
 
 // partitionSuffix matches what the name of a partition adds to the name of its disk.
-var partitionSuffix = lazyregexp.New(`^(?:p|-part)?([0-9]+)$`)
+var partitionSuffix = regexp.MustCompile(`^(?:p|-part)?([0-9]+)$`)
 
 // addPartition adds a partition with its file system.
 func (d *disk) addPartition(f nodeFields, label string) {

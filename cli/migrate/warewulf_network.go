@@ -2,10 +2,10 @@ package migrate
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
 )
@@ -219,7 +219,7 @@ func (d *netdev) readType(kind value) {
 	}
 }
 
-var nameserverTag = lazyregexp.New(`^DNS[0-9]*$`)
+var nameserverTag = regexp.MustCompile(`^DNS[0-9]*$`)
 
 // networkTag reads a tag of a device, if the network files of Warewulf use the tag.
 func (w *warewulf) networkTag(d *netdev, tag string) {

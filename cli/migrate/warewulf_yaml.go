@@ -3,13 +3,12 @@ package migrate
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // sep separates the keys of a path. Keys can contain dots and slashes.
@@ -37,7 +36,7 @@ type yamlReader struct {
 	budget int // of values. Aliases can multiply the values of a small file
 }
 
-var yamlLine = lazyregexp.New(`line (\d+): (.*)`)
+var yamlLine = regexp.MustCompile(`line (\d+): (.*)`)
 
 // parse returns the top mapping of a file. Messages of the library can quote the file, so quotations are removed.
 func (r *yamlReader) parse(text []byte) *yaml.Node {

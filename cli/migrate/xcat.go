@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"net/netip"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clustervision/luna/cli/input"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -139,7 +139,7 @@ func (x *xcat) inherit(o *stanza, used map[string]bool) {
 }
 
 // automaticName matches the names that xCAT makes from the address of a network.
-var automaticName = lazyregexp.New(`^[0-9_]+-[0-9_]+$|[:/]`)
+var automaticName = regexp.MustCompile(`^[0-9_]+-[0-9_]+$|[:/]`)
 
 func (x *xcat) network(o *stanza) {
 	base, mask := o.take("net"), o.take("mask")
@@ -264,7 +264,7 @@ func (x *xcat) device(o *stanza, isSwitch bool) {
 }
 
 // methodInName matches the method in the name of an osimage, such as rhels9-x86_64-install-compute.
-var methodInName = lazyregexp.New(`(?:^|-)(install|netboot|statelite|sysclone)(?:-|$)`)
+var methodInName = regexp.MustCompile(`(?:^|-)(install|netboot|statelite|sysclone)(?:-|$)`)
 
 // image reads the osimage of a node, and the place of its root. The old methods name an osimage by four attributes.
 func (x *xcat) image(n *node, o *stanza) {

@@ -3,9 +3,8 @@ package migrate
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // stanza is an object of xCAT.
@@ -18,10 +17,10 @@ type stanza struct {
 }
 
 var (
-	defaultStanza = lazyregexp.New(`^default-([^-]+)$`)
-	attributeName = lazyregexp.New(`^[\w.:@/-]+$`)
+	defaultStanza = regexp.MustCompile(`^default-([^-]+)$`)
+	attributeName = regexp.MustCompile(`^[\w.:@/-]+$`)
 	// expression matches the two forms of values that xCAT computes from the name of a node.
-	expression = lazyregexp.New(`^(\|.*\||/[^/]*/[^/]*/)$`)
+	expression = regexp.MustCompile(`^(\|.*\||/[^/]*/[^/]*/)$`)
 )
 
 // readStanzas parses a stanza file. Each object has the values of the default stanzas before it. No error quotes a value.

@@ -1,10 +1,10 @@
 package slurm
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/released"
 )
 
@@ -17,7 +17,7 @@ type node struct {
 }
 
 // author is the user and the time after a reason.
-var author = lazyregexp.New(` \[[^\[]*@[^\[]*\]$`)
+var author = regexp.MustCompile(` \[[^\[]*@[^\[]*\]$`)
 
 // parseNodes reads the output of scontrol show node.
 func parseNodes(text string) map[string]node {

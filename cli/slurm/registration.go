@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/cli/rollout"
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // rejected begins the text about a node with the flag INVALID_REG.
@@ -59,7 +58,7 @@ func (c Control) cause(ctx context.Context, name string, n node) string {
 }
 
 // logFile matches the setting in the output of scontrol show config. Without a file, slurmctld writes to the journal.
-var logFile = lazyregexp.New(`(?m)^SlurmctldLogFile *= (/.*)`)
+var logFile = regexp.MustCompile(`(?m)^SlurmctldLogFile *= (/.*)`)
 
 // recentLog returns the end of the log of slurmctld, as far as the log is readable.
 func (c Control) recentLog(ctx context.Context) string {

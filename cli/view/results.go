@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/cli/terminal"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
@@ -58,7 +58,7 @@ func (r *Results) Flush() {
 	r.lines = nil
 }
 
-var ownAddressWithPort = lazyregexp.New(`\[?` + ownAddress + `\]?:([0-9]+)`)
+var ownAddressWithPort = regexp.MustCompile(`\[?` + ownAddress + `\]?:([0-9]+)`)
 
 // sharedText returns the text with the addresses of all its objects.
 func (l *resultLine) sharedText() string {

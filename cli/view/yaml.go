@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // WriteYAML writes v as YAML, with the names and the order of the JSON fields. yaml.v3 needs
@@ -157,10 +156,10 @@ func printableYAML(r rune) bool {
 // numberLike matches strings that a parser may read as a number or a time. YAML 1.1 has numbers to
 // the base 60, which look like some MAC addresses. Some ordinary strings match too, because
 // unnecessary quotes are harmless.
-var numberLike = lazyregexp.New(`^[+]?\.?[0-9][-+0-9_.:eEtTzZ ]*$|^[+]?0[xXbBoO]|^[+]?\.(?i:inf|nan)$`)
+var numberLike = regexp.MustCompile(`^[+]?\.?[0-9][-+0-9_.:eEtTzZ ]*$|^[+]?0[xXbBoO]|^[+]?\.(?i:inf|nan)$`)
 
 // addressLike matches IPv4 addresses, which match numberLike but are never read as numbers.
-var addressLike = lazyregexp.New(`^[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+$`)
+var addressLike = regexp.MustCompile(`^[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+$`)
 
 // isPlainYAML reports whether the string needs no quotes.
 func isPlainYAML(s string) bool {

@@ -3,10 +3,10 @@ package imagecheck
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/bootfiles"
@@ -15,9 +15,9 @@ import (
 
 var (
 	// diskSource matches the ways to name a disk, and captures the name.
-	diskSource = lazyregexp.New(`^(?:(?:PART)?(?:UUID|LABEL)=|ID=|/dev/(?:.*/)?)"?([^"]+)`)
+	diskSource = regexp.MustCompile(`^(?:(?:PART)?(?:UUID|LABEL)=|ID=|/dev/(?:.*/)?)"?([^"]+)`)
 	// optionalDisk matches the options with which the boot does not depend on a disk.
-	optionalDisk = lazyregexp.New(`(^|,)(nofail|noauto|_netdev|x-systemd\.automount|r?bind)(,|$)`)
+	optionalDisk = regexp.MustCompile(`(^|,)(nofail|noauto|_netdev|x-systemd\.automount|r?bind)(,|$)`)
 )
 
 // lacksDisk reports whether a source is a disk that nothing creates. A script that names the disk may create it.

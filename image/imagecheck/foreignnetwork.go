@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan/netconf"
 )
 
@@ -16,9 +15,9 @@ import (
 type profileFormat struct {
 	isRead   func(tree) bool
 	patterns []string
-	own      string             // pattern for the names of the files that the installer replaces
-	claims   *lazyregexp.Regexp // the file takes an interface, or sets a route
-	passive  *lazyregexp.Regexp // the file does nothing at boot; nil: no such setting
+	own      string         // pattern for the names of the files that the installer replaces
+	claims   *regexp.Regexp // the file takes an interface, or sets a route
+	passive  *regexp.Regexp // the file does nothing at boot; nil: no such setting
 }
 
 func uses(managers ...string) func(tree) bool {
@@ -42,36 +41,36 @@ func readsIfcfg(t tree) bool {
 var profileFormats = []profileFormat{
 	{
 		isRead: runsNetworkManager, patterns: []string{"/etc/NetworkManager/system-connections/*"}, own: "luna-*.nmconnection",
-		claims:  lazyregexp.New(`(?m)^\s*type\s*=\s*(802-3-ethernet|ethernet|infiniband|bond|team|bridge|vlan)\s*$`),
-		passive: lazyregexp.New(`(?m)^\s*autoconnect\s*=\s*(false|no|0)\b`),
+		claims:  regexp.MustCompile(`(?m)^\s*type\s*=\s*(802-3-ethernet|ethernet|infiniband|bond|team|bridge|vlan)\s*$`),
+		passive: regexp.MustCompile(`(?m)^\s*autoconnect\s*=\s*(false|no|0)\b`),
 	},
 	{
 		isRead: readsIfcfg, patterns: []string{"/etc/sysconfig/network-scripts/ifcfg-*"}, own: "ifcfg-lo",
-		claims:  lazyregexp.New(`(?m)^\s*(DEVICE|HWADDR|TYPE|BOOTPROTO|IPADDR\d*)=`),
-		passive: lazyregexp.New(`(?im)^\s*ONBOOT=["']?(no|false)\b`),
+		claims:  regexp.MustCompile(`(?m)^\s*(DEVICE|HWADDR|TYPE|BOOTPROTO|IPADDR\d*)=`),
+		passive: regexp.MustCompile(`(?im)^\s*ONBOOT=["']?(no|false)\b`),
 	},
-	{isRead: readsIfcfg, patterns: []string{"/etc/sysconfig/network"}, claims: lazyregexp.New(`(?m)^\s*(GATEWAY=["']?\d|NETWORKING=["']?no)`)},
+	{isRead: readsIfcfg, patterns: []string{"/etc/sysconfig/network"}, claims: regexp.MustCompile(`(?m)^\s*(GATEWAY=["']?\d|NETWORKING=["']?no)`)},
 	{
 		isRead: uses(netconf.Wicked), patterns: []string{"/etc/sysconfig/network/ifcfg-*"}, own: "ifcfg-lo",
-		claims: lazyregexp.New(`(?m)^\s*STARTMODE=["']?(auto|on|boot|hotplug|ifplugd|nfsroot)`),
+		claims: regexp.MustCompile(`(?m)^\s*STARTMODE=["']?(auto|on|boot|hotplug|ifplugd|nfsroot)`),
 	},
-	{isRead: uses(netconf.Wicked), patterns: []string{"/etc/sysconfig/network/routes", "/etc/sysconfig/network/ifroute-*"}, claims: lazyregexp.New(`(?m)^\s*(default|0\.0\.0\.0(/0)?)\s`)},
+	{isRead: uses(netconf.Wicked), patterns: []string{"/etc/sysconfig/network/routes", "/etc/sysconfig/network/ifroute-*"}, claims: regexp.MustCompile(`(?m)^\s*(default|0\.0\.0\.0(/0)?)\s`)},
 	{
 		isRead: uses(netconf.Ifupdown), patterns: []string{"/etc/network/interfaces", "/etc/network/interfaces.d/*"}, own: "luna",
-		claims: lazyregexp.New(`(?m)^\s*iface\s+([^l\s]|l[^o]|lo[^\s:])\S*\s+inet6?\s+(static|dhcp|auto)\b`),
+		claims: regexp.MustCompile(`(?m)^\s*iface\s+([^l\s]|l[^o]|lo[^\s:])\S*\s+inet6?\s+(static|dhcp|auto)\b`),
 	},
 	{
 		isRead: func(t tree) bool { return t.hasCommand("netplan") }, patterns: []string{"/etc/netplan/*.yaml"}, own: "90-luna.yaml",
-		claims: lazyregexp.New(`\b(dhcp[46]["']?:\s*["']?(true|yes|on)|(addresses|interfaces|set-name)["']?:)`),
+		claims: regexp.MustCompile(`\b(dhcp[46]["']?:\s*["']?(true|yes|on)|(addresses|interfaces|set-name)["']?:)`),
 	},
 	{
 		isRead: uses(netconf.Networkd, netconf.Netplan), patterns: []string{"/etc/systemd/network/*.network"}, own: "10-luna-*",
-		claims: lazyregexp.New(`(?m)^\s*(DHCP\s*=\s*(yes|true|on|1|both|ipv[46])|(Address|Gateway|Bond|Bridge)\s*=\s*\S)`),
+		claims: regexp.MustCompile(`(?m)^\s*(DHCP\s*=\s*(yes|true|on|1|both|ipv[46])|(Address|Gateway|Bond|Bridge)\s*=\s*\S)`),
 	},
 }
 
 // backupSuffix matches the copies of editors and package managers, which network managers ignore.
-var backupSuffix = lazyregexp.New(`(~|\.(bak|orig|old|rej|swp|rpmnew|rpmsave|rpmorig|nmmeta|template))$`)
+var backupSuffix = regexp.MustCompile(`(~|\.(bak|orig|old|rej|swp|rpmnew|rpmsave|rpmorig|nmmeta|template))$`)
 
 func (f profileFormat) competes(name, text string) bool {
 	isOwn, _ := path.Match(f.own, path.Base(name)) // the patterns are valid
@@ -99,10 +98,10 @@ const macAddress = `([[:xdigit:]]{2}:){5}[[:xdigit:]]{2}`
 // cardRules match the rules of udev that have the MAC address of one card, by the pattern of their files.
 var cardRules = []struct {
 	pattern string
-	rule    *lazyregexp.Regexp
+	rule    *regexp.Regexp
 }{
-	{"/etc/udev/rules.d/*.rules", lazyregexp.New(`ATTRS?\{address\}=="` + macAddress + `.*\bNAME:?="`)},
-	{"/etc/systemd/network/*.link", lazyregexp.New(`MACAddress\s*=\s*` + macAddress)},
+	{"/etc/udev/rules.d/*.rules", regexp.MustCompile(`ATTRS?\{address\}=="` + macAddress + `.*\bNAME:?="`)},
+	{"/etc/systemd/network/*.link", regexp.MustCompile(`MACAddress\s*=\s*` + macAddress)},
 }
 
 func (c checker) foreignCards() (warnings []string) {

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan/netconf"
 )
 
@@ -57,7 +57,7 @@ func (c checker) isManaged(name string) bool {
 	return !slices.ContainsFunc(c.groups(), func(g Group) bool { return !slices.Contains(g.Files, name) })
 }
 
-var comment = lazyregexp.New(`(?m)^[ \t]*[#;].*`)
+var comment = regexp.MustCompile(`(?m)^[ \t]*[#;].*`)
 
 // settingsIn returns the text of a file without its comments, or "" if nodes do not get this file.
 func (c checker) settingsIn(name string) string {
@@ -98,7 +98,7 @@ func (c checker) cloudInit() []string {
 }
 
 // blockedKeyLine is how cloud-init disables a key of root. sshd takes the first line with a key, and the keys of Luna come last.
-var blockedKeyLine = lazyregexp.New(`command="[^\n]*Please login as the user`)
+var blockedKeyLine = regexp.MustCompile(`command="[^\n]*Please login as the user`)
 
 func (c checker) blockedKeys() []string {
 	const name = "/root/.ssh/authorized_keys"

@@ -3,16 +3,15 @@ package imagecheck
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 var (
-	keyLine = lazyregexp.New(`(?m)^[ \t]*[^#\s]`)
+	keyLine = regexp.MustCompile(`(?m)^[ \t]*[^#\s]`)
 	// otherKeys matches the settings with which sshd accepts keys that are not in home directories.
-	otherKeys = lazyregexp.New(`(?im)^[ \t]*(AuthorizedKeysCommand[ \t]+/|TrustedUserCAKeys[ \t]+/|AuthorizedKeysFile.*[ \t]/|HostbasedAuthentication[ \t]+yes)`)
+	otherKeys = regexp.MustCompile(`(?im)^[ \t]*(AuthorizedKeysCommand[ \t]+/|TrustedUserCAKeys[ \t]+/|AuthorizedKeysFile.*[ \t]/|HostbasedAuthentication[ \t]+yes)`)
 )
 
 func (c checker) login() string {

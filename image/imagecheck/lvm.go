@@ -2,19 +2,18 @@ package imagecheck
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 var (
 	// lvmFilter captures the name of a filter and its list of patterns.
-	lvmFilter = lazyregexp.New(`(?:^|[\s{])((?:global_)?filter)\s*=\s*\[((?:"[^"]*"|[\s,]|#.*)*)`)
+	lvmFilter = regexp.MustCompile(`(?:^|[\s{])((?:global_)?filter)\s*=\s*\[((?:"[^"]*"|[\s,]|#.*)*)`)
 	// lvmPattern captures the action and the expression of a pattern. LVM accepts any character as the delimiter.
-	lvmPattern = lazyregexp.New(`"([ar])[^"]([^"]*)[^"]"`)
+	lvmPattern = regexp.MustCompile(`"([ar])[^"]([^"]*)[^"]"`)
 	// diskID matches a UUID, a WWID or a serial number, but not the prefix that the disks of a vendor or a model share.
-	diskID = lazyregexp.New(`(?:pv-uuid-|uuid/)[0-9A-Za-z]{4,}-|[0-9a-fA-F]{15}|/(?:ata|nvme|scsi|usb)-.*_[0-9A-Z-]*[0-9][0-9A-Z]{5,}(?:\$|-part|\.\*$|$)`)
+	diskID = regexp.MustCompile(`(?:pv-uuid-|uuid/)[0-9A-Za-z]{4,}-|[0-9a-fA-F]{15}|/(?:ata|nvme|scsi|usb)-.*_[0-9A-Z-]*[0-9][0-9A-Z]{5,}(?:\$|-part|\.\*$|$)`)
 )
 
 // isForOneMachine reports whether a filter rejects all disks but those with certain IDs. The first pattern that matches a device decides,

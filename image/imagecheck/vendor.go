@@ -6,15 +6,15 @@ import (
 	"maps"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/image/kmod"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/plural"
 )
 
-var moduleFile = lazyregexp.New(`\.ko(\.gz|\.xz|\.zst)?$`)
+var moduleFile = regexp.MustCompile(`\.ko(\.gz|\.xz|\.zst)?$`)
 
 // missingDrivers finds the drivers that a kernel update has left behind, and names each of them once.
 func (c checker) missingDrivers() (warnings []string) {
@@ -46,7 +46,7 @@ func (c checker) missingInDKMS(present []string) (drivers, theirModules []string
 }
 
 // dkmsLink matches kernel-VERSION-ARCHITECTURE, the link from the directory of a driver to the build that DKMS has installed.
-var dkmsLink = lazyregexp.New(`^kernel-(.+)-[^-]+$`)
+var dkmsLink = regexp.MustCompile(`^kernel-(.+)-[^-]+$`)
 
 // installedByDKMS returns the modules of a driver in all kernels, and whether the selected kernel is among these.
 func (c checker) installedByDKMS(dir string) (modules []string, isInstalled bool) {

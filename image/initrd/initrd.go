@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,7 +20,6 @@ import (
 	"github.com/clustervision/luna/image/inputs"
 	"github.com/clustervision/luna/image/kmod"
 	"github.com/clustervision/luna/image/sandbox"
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 //go:embed dracut/95luna
@@ -278,7 +278,7 @@ func (spec InitrdSpec) drivers(kernel *kmod.Kernel) []string {
 	return all
 }
 
-var comment = lazyregexp.New(`#.*`)
+var comment = regexp.MustCompile(`#.*`)
 
 // command returns the command line of dracut. dracut writes its command line into the initrd, so the command
 // line must be the same in each build.
@@ -307,9 +307,9 @@ func (spec InitrdSpec) command(dracut, compress string) []string {
 
 var (
 	// dracutError matches error messages of dracut. New versions have a letter in brackets.
-	dracutError = lazyregexp.New(`dracut\[[EF]\]|FAILED|ERROR|cannot |can't |could not `)
+	dracutError = regexp.MustCompile(`dracut\[[EF]\]|FAILED|ERROR|cannot |can't |could not `)
 	// noSpace matches error messages for a full disk. Many other messages follow.
-	noSpace = lazyregexp.New(`No space left on device|Disk quota exceeded`)
+	noSpace = regexp.MustCompile(`No space left on device|Disk quota exceeded`)
 )
 
 // lastWords returns the error messages in the output of dracut, or else its last lines, to be appended to an error.

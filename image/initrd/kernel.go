@@ -9,13 +9,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	securejoin "github.com/cyphar/filepath-securejoin"
 
 	"github.com/clustervision/luna/image/sandbox"
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // ErrNoKernel is wrapped by the error of [Kernels] for a tree without a bootable kernel.
@@ -161,7 +161,7 @@ func isNumber(run string) bool { return run[0] >= '0' && run[0] <= '9' }
 // versionRuns splits a version into runs of digits and runs of letters.
 func versionRuns(v string) []string { return versionRun.FindAllString(v, -1) }
 
-var versionRun = lazyregexp.New(`[0-9]+|[a-zA-Z]+`)
+var versionRun = regexp.MustCompile(`[0-9]+|[a-zA-Z]+`)
 
 // WriteImage writes the bootable file to w. The kernels for arm64 are often compressed with gzip. WriteImage decompresses
 // such a file, because only new versions of iPXE can.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 
 	"github.com/clustervision/luna/image/sandbox"
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // OwnInitrd returns the path of the initrd that the image's own tools have built for a kernel version.
@@ -27,7 +27,7 @@ func OwnInitrd(tree, version string) (string, error) {
 }
 
 // installerUse matches the hook of the dracut module of Luna, or the link to the installer in an initrd without dracut.
-var installerUse = lazyregexp.New(`luna-premount\.sh|usr/bin/luna-install`)
+var installerUse = regexp.MustCompile(`luna-premount\.sh|usr/bin/luna-install`)
 
 // StartsInstaller reports whether an initrd of the tree starts luna-install. Nodes that boot another initrd are not installed.
 // StartsInstaller runs the lsinitrd of the tree, which is a part of dracut. Temporary files are in workDir.

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/internal/bounded"
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // libraryCache is the list of all libraries, which each program reads at its start.
@@ -21,9 +21,9 @@ const libraryCache = "/etc/ld.so.cache"
 
 var (
 	// sharedDir matches the directories to which nearly each package adds a program or a library.
-	sharedDir = lazyregexp.New(`^(/usr(/local)?)?/(s?bin|lib(64)?|lib/\w+-linux-gnu)$`)
+	sharedDir = regexp.MustCompile(`^(/usr(/local)?)?/(s?bin|lib(64)?|lib/\w+-linux-gnu)$`)
 	// wildcard matches a pattern with a fixed start in a shell script, up to the first character with another meaning.
-	wildcard = lazyregexp.New(`\w[\w.+-]{2,}[*?][\w.+*?-]*/?`)
+	wildcard = regexp.MustCompile(`\w[\w.+-]{2,}[*?][\w.+*?-]*/?`)
 	unquote  = strings.NewReplacer(`"`, "", "'", "")
 )
 

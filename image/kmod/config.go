@@ -5,17 +5,16 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // configDirs are the directories of modprobe.d(5). A file hides the files with the same name in later directories.
 var configDirs = []string{"etc/modprobe.d", "usr/local/lib/modprobe.d", "usr/lib/modprobe.d", "lib/modprobe.d"}
 
 // directive matches a line of modprobe.d. The submatches are the command, its first argument and the remaining text.
-var directive = lazyregexp.New(`^\s*(\w+)\s+(\S+)\s*(.*?)\s*$`)
+var directive = regexp.MustCompile(`^\s*(\w+)\s+(\S+)\s*(.*?)\s*$`)
 
 // configure applies the configuration of modprobe to the modules. As modprobe does, configure reads the files in the order
 // of their names, and treats the index files as further files.

@@ -5,11 +5,10 @@ import (
 	"errors"
 	"io/fs"
 	"path"
+	"regexp"
 	"strings"
 
 	"github.com/cavaliergopher/cpio"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // FirmwareDirs returns the directories below /lib/firmware in the order in which the kernel searches them.
@@ -65,7 +64,7 @@ var microcodeDirs = map[string]string{"GenuineIntel": "intel-ucode", "AuthenticA
 
 // notMicrocode matches documentation and signatures. The kernel rejects the microcode of a vendor if the microcode
 // contains other data.
-var notMicrocode = lazyregexp.New(`^(\.|README|LICEN[CS]E)|\.(asc|txt)(\.|$)`)
+var notMicrocode = regexp.MustCompile(`^(\.|README|LICEN[CS]E)|\.(asc|txt)(\.|$)`)
 
 // MicrocodeArchive returns an uncompressed cpio archive with the microcode of all CPUs, or nothing if the image has no
 // microcode. The kernel finds the archive only before the first compressed archive of an initrd.

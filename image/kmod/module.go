@@ -8,13 +8,12 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // File is the file of a module.
@@ -91,9 +90,9 @@ func (k *Kernel) readCompressed(file string) ([]byte, error) {
 
 var (
 	// networkAlias matches the alias of a PCI device that can be a network card: the class is 02 or any class.
-	networkAlias = lazyregexp.New(`^pci:.*bc(02|\*)sc`)
+	networkAlias = regexp.MustCompile(`^pci:.*bc(02|\*)sc`)
 	// networkSymbol matches the functions that create a network interface, in the names of a module's symbols.
-	networkSymbol = lazyregexp.New(`\x00(devm_)?(register_netdev|register_netdevice|alloc_etherdev_mqs)\x00`)
+	networkSymbol = regexp.MustCompile(`\x00(devm_)?(register_netdev|register_netdevice|alloc_etherdev_mqs)\x00`)
 )
 
 // EthernetDrivers returns the sorted names of the drivers of Ethernet cards. A vendor's module with a name of its own is

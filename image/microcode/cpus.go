@@ -7,10 +7,9 @@ package microcode
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 const (
@@ -24,7 +23,7 @@ const (
 	allPlatforms = "00"
 )
 
-var nameRE = lazyregexp.New(`^(amd|intel(-[0-9a-f]{2}){3}-(0[01248]|[1248]0))$`)
+var nameRE = regexp.MustCompile(`^(amd|intel(-[0-9a-f]{2}){3}-(0[01248]|[1248]0))$`)
 
 // Intel returns the name of an Intel CPU. platform is 0 if the platform flag is unknown.
 func Intel(family, model, stepping, platform uint32) string {

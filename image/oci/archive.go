@@ -9,13 +9,12 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 const (
@@ -99,7 +98,7 @@ func (i *Image) fromPath(ctx context.Context, s Source, scratch string, platform
 }
 
 // archiveMember matches the names at the top of OCI and Docker archives.
-var archiveMember = lazyregexp.New(`^(blobs|oci-layout|index\.json|manifest\.json|repositories|(sha256:)?[0-9a-f]{64}(\.[a-z.]+)?)(/|$)`)
+var archiveMember = regexp.MustCompile(`^(blobs|oci-layout|index\.json|manifest\.json|repositories|(sha256:)?[0-9a-f]{64}(\.[a-z.]+)?)(/|$)`)
 
 // holdsImages reports whether a tar is an archive of images, and not a tree. The first name decides.
 func holdsImages(r io.Reader) (bool, error) {
@@ -308,4 +307,4 @@ func (i *Image) fromDocker(f files, wanted string, platform v1.Platform) error {
 	return c.check(platform)
 }
 
-var hexDigest = lazyregexp.New(`[0-9a-f]{64}`)
+var hexDigest = regexp.MustCompile(`[0-9a-f]{64}`)

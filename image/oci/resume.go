@@ -9,11 +9,10 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 const maxRedirects = 10
@@ -121,7 +120,7 @@ func mayResume(err error) bool {
 }
 
 // addressRE matches IP addresses, also in forms such as 127.1 and 0x7f000001.
-var addressRE = lazyregexp.New(`(?i):|^((\d+|0x[0-9a-f]*)(\.|$))*$`)
+var addressRE = regexp.MustCompile(`(?i):|^((\d+|0x[0-9a-f]*)(\.|$))*$`)
 
 // checkRedirect refuses a redirect to the private IP address of another host, as go-containerregistry does for manifests.
 func checkRedirect(r *http.Request, via []*http.Request) error {

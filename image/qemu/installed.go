@@ -6,11 +6,10 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"strings"
 	"time"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // system has the installed packages. Tests replace it.
@@ -111,7 +110,7 @@ func (m Machine) firmware() (args []string, _ error) {
 	return args, os.WriteFile(m.Variables, vars, 0o600)
 }
 
-var virtualization = lazyregexp.New(`(?m)^flags\s*:.* (vmx|svm)\b`)
+var virtualization = regexp.MustCompile(`(?m)^flags\s*:.* (vmx|svm)\b`)
 
 // HasKVM reports whether the processor can run the machine. /dev/kvm alone is no proof: without the extensions of the
 // processor, some kernels interpret each instruction, which is slower than the emulation of QEMU.

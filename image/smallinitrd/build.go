@@ -15,7 +15,6 @@ import (
 
 	"github.com/clustervision/luna/image/kmod"
 	"github.com/clustervision/luna/image/squashfs"
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Names of entries in the zip file.
@@ -167,7 +166,7 @@ var companions = map[string][]string{
 }
 
 // pciAlias matches the alias of a driver for a PCI device. The submatches are the IDs of the vendor and the device.
-var pciAlias = lazyregexp.New(`^pci:v0000([0-9A-F]{4})d(?:0000([0-9A-F]{4})|\*)sv`)
+var pciAlias = regexp.MustCompile(`^pci:v0000([0-9A-F]{4})d(?:0000([0-9A-F]{4})|\*)sv`)
 
 // cardIDs returns the PCI IDs of the cards of a driver.
 func (b *builder) cardIDs(name string) (ids []string) {
@@ -239,7 +238,7 @@ func (z zipBuilder) writeDriver(name string) (entries []string, err error) {
 }
 
 // phySymbol matches the functions that search a PHY, in the names of a module's symbols.
-var phySymbol = lazyregexp.New(`mdiobus_register\x00|\x00(phy_connect|phy_attach|phylink_create)`)
+var phySymbol = regexp.MustCompile(`mdiobus_register\x00|\x00(phy_connect|phy_attach|phylink_create)`)
 
 // needsPHY reports whether one of the modules needs the driver of a PHY. Ubuntu's kernel has libphy built in.
 func (b *builder) needsPHY(modules []string) bool {
@@ -287,7 +286,7 @@ func (b *builder) addDrivers(a *archive, requests []string) error {
 var errCannotLoad = errors.New("the module is excluded or needs modprobe")
 
 // loadsModule matches an install command that loads its module.
-var loadsModule = lazyregexp.New(`\bmodprobe\b.*\s(--ignore-install|-i)\b|\binsmod\b`)
+var loadsModule = regexp.MustCompile(`\bmodprobe\b.*\s(--ignore-install|-i)\b|\binsmod\b`)
 
 // collect appends a module and all its dependencies to a list. Built-in modules are left out. After an error, the list
 // is unchanged.

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -20,7 +21,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/image/sandbox"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/textfile"
 )
 
@@ -85,7 +85,7 @@ func Grab(ctx context.Context, spec GrabSpec) error {
 
 // grabHost matches host names and addresses. rsync and ssh would parse other strings as options, users or
 // paths.
-var grabHost = lazyregexp.New(`^[A-Za-z0-9:][A-Za-z0-9._:%-]*$`)
+var grabHost = regexp.MustCompile(`^[A-Za-z0-9:][A-Za-z0-9._:%-]*$`)
 
 // check validates the specification and cleans its paths.
 func (spec *GrabSpec) check() error {

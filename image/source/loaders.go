@@ -4,17 +4,16 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // espDir is the mount point of the EFI system partition. In the RHEL family, it has the only copies of the shim and the signed GRUB.
 const espDir = "/boot/efi"
 
 // loaderPath matches only paths that are also literal patterns of rsync.
-var loaderPath = lazyregexp.New(`^` + espDir + `/EFI/\w[\w.-]*/[\w.-]+\.efi$`)
+var loaderPath = regexp.MustCompile(`^` + espDir + `/EFI/\w[\w.-]*/[\w.-]+\.efi$`)
 
 // packagedLoaders returns the programs in the EFI system partition that belong to rpm packages of the host.
 func (spec *GrabSpec) packagedLoaders(ctx context.Context) ([]string, error) {

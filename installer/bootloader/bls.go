@@ -6,10 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // blsMenu is the end of grub.cfg in the RHEL family. The command blscfg turns each entry into a script that calls load_video. The
@@ -50,7 +49,7 @@ func (s System) writeEntry(kernel, initrd string) error {
 
 var (
 	// variableRE matches a variable of grubenv. A backslash escapes the next character, which can be a line break.
-	variableRE = lazyregexp.New(`(?ms)^(\w+)=(?:\\.|[^\\\n])*\n`)
+	variableRE = regexp.MustCompile(`(?ms)^(\w+)=(?:\\.|[^\\\n])*\n`)
 	// machineVariables describe the disks and the entries of the machine on which the tree was made.
 	machineVariables = []string{"kernelopts", "blsdir", "saved_entry", "prev_saved_entry", "next_entry"}
 )

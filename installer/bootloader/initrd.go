@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // kernelFile returns the name of the kernel in /boot. The kernel package of a tree that was made without a boot loader may have left
@@ -134,7 +133,7 @@ func (s System) builtinModules() string {
 	return s.read("/lib/modules/" + s.Kernel + "/modules.builtin")
 }
 
-var moduleFile = lazyregexp.New(`(?m)/([\w-]+)\.ko(\.\w+)?$`)
+var moduleFile = regexp.MustCompile(`(?m)/([\w-]+)\.ko(\.\w+)?$`)
 
 // lacks returns the kernel modules that are neither in the list of the files of an initrd nor built in, and mdadm if it is missing.
 func lacks(files, builtin string, modules []string, hasRAID bool) (missing []string) {

@@ -2,10 +2,10 @@ package bootloader
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan/bootfiles"
 	"github.com/clustervision/luna/plan/kernopts"
 )
@@ -13,7 +13,7 @@ import (
 // The installer writes the menu itself. grub-mkconfig would start the newest kernel instead of the kernel of the version, and would add
 // the systems on other disks. A later grub-mkconfig or kernel-install on the node finds the same options in the usual files.
 
-var plainRE = lazyregexp.New(`^[\w.,:=/@+-]+$`)
+var plainRE = regexp.MustCompile(`^[\w.,:=/@+-]+$`)
 
 // options returns the kernel options without the root. The options for the root of a network boot are left out.
 func (s System) options() (words []string) {

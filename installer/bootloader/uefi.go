@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,7 +14,6 @@ import (
 
 	"github.com/clustervision/luna/installer/disks"
 	"github.com/clustervision/luna/installer/efi"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -138,7 +138,7 @@ func (s System) writeFallback() (loader string, _ error) {
 	return strings.TrimPrefix(vendor, espDir) + "/" + first, err
 }
 
-var ownEntry = lazyregexp.New(`(?m)^Boot([0-9A-F]{4})\*? +Luna disk \d`)
+var ownEntry = regexp.MustCompile(`(?m)^Boot([0-9A-F]{4})\*? +Luna disk \d`)
 
 // addEntries replaces the boot entries of earlier installations. The network stays first in the boot order.
 func (s System) addEntries(ctx context.Context, loader string) error {

@@ -8,11 +8,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Disk is a disk of the machine.
@@ -92,10 +91,10 @@ func List(root string) ([]Disk, error) {
 }
 
 var (
-	notADisk = lazyregexp.New(`^(sr\d|fd\d|mmcblk\d+(boot|rpmb))`)
+	notADisk = regexp.MustCompile(`^(sr\d|fd\d|mmcblk\d+(boot|rpmb))`)
 	// virtualMedia matches the models of BMCs. RAID controllers and hypervisors call real disks "Virtual Disk".
-	virtualMedia = lazyregexp.New(`(?i)virtual[ _]?(cd|dvd|floppy|hdisk|media|flash)|mass storage|lcdrive`)
-	scsiHost     = lazyregexp.New(`/(host\d+)/`)
+	virtualMedia = regexp.MustCompile(`(?i)virtual[ _]?(cd|dvd|floppy|hdisk|media|flash)|mass storage|lcdrive`)
+	scsiHost     = regexp.MustCompile(`/(host\d+)/`)
 )
 
 // read returns the properties of a block device. ok is false for devices such as loop, md and drives without a medium.

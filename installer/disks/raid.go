@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Release stops the arrays on the selected disks: those of an earlier attempt, or of a prescript.
@@ -38,7 +37,7 @@ func freeArray() string {
 	return fmt.Sprint("/dev/md", number)
 }
 
-var notInName = lazyregexp.New(`[^a-zA-Z0-9]+`)
+var notInName = regexp.MustCompile(`[^a-zA-Z0-9]+`)
 
 // arrayName returns the name in /dev/md. The end of the hash keeps names apart that look the same.
 func (v *volume) arrayName() string {
@@ -119,7 +118,7 @@ func (l *Layout) rejoin(ctx context.Context, v *volume, m member) error {
 	return err
 }
 
-var arrayState = lazyregexp.New(`(?m)^\s*Array State : (\S+)`)
+var arrayState = regexp.MustCompile(`(?m)^\s*Array State : (\S+)`)
 
 // ranAlone reports whether a member has recorded the absence of another member, from the output of mdadm --examine.
 func ranAlone(examined string) bool {

@@ -2,10 +2,10 @@ package hardware
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/netconf"
 	"github.com/clustervision/luna/plan/problem"
@@ -14,9 +14,9 @@ import (
 var (
 	// plainEthernet matches the cards that have one Ethernet port for each PCI function. Those of Mellanox and Chelsio can have more,
 	// and those of Mellanox can also run InfiniBand.
-	plainEthernet = lazyregexp.New(`^Ethernet (8086|14e4|10ec|1af4):`)
-	anyNetwork    = lazyregexp.New(`^(Ethernet|InfiniBand|network) `)
-	nameOnPCI     = lazyregexp.New(`^en[osp]\d[\dsfnp]*$`)
+	plainEthernet = regexp.MustCompile(`^Ethernet (8086|14e4|10ec|1af4):`)
+	anyNetwork    = regexp.MustCompile(`^(Ethernet|InfiniBand|network) `)
+	nameOnPCI     = regexp.MustCompile(`^en[osp]\d[\dsfnp]*$`)
 )
 
 // MissingCards returns the interfaces for which the machine in root certainly has no card. The installer knows neither the drivers nor

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"slices"
 
 	"github.com/clustervision/luna/installer/bmc"
 	"github.com/clustervision/luna/installer/network"
 	"github.com/clustervision/luna/installer/script"
 	"github.com/clustervision/luna/installer/tree"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -105,13 +105,13 @@ func (s *small) askUdev(ctx context.Context, present string) error {
 
 var (
 	// ruleName matches the log message for a rule with NAME=. The default rule takes the name from ID_NET_NAME.
-	ruleName = lazyregexp.New(`(?:\bNAME '|Set network interface name: )([^\s'/]{1,15})['\n]`)
-	linkName = lazyregexp.New(`(?m)^\s*ID_NET_NAME=(\S+)$`)
+	ruleName = regexp.MustCompile(`(?:\bNAME '|Set network interface name: )([^\s'/]{1,15})['\n]`)
+	linkName = regexp.MustCompile(`(?m)^\s*ID_NET_NAME=(\S+)$`)
 )
 
 // udevName returns the new name of an interface in the output of udevadm test, or "".
 func udevName(output []byte) string {
-	for _, pattern := range []*lazyregexp.Regexp{ruleName, linkName} {
+	for _, pattern := range []*regexp.Regexp{ruleName, linkName} {
 		if all := pattern.FindAllSubmatch(output, -1); all != nil {
 			return string(all[len(all)-1][1])
 		}

@@ -3,11 +3,11 @@ package script
 import (
 	_ "embed"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan/problem"
 )
 
@@ -33,7 +33,7 @@ type failure struct {
 }
 
 // program matches the first word of a command: the name of a program, or a variable with the character '='.
-var program = lazyregexp.New(`^[\w./+-]+=?`)
+var program = regexp.MustCompile(`^[\w./+-]+=?`)
 
 // String returns a description without the arguments of the command, because the arguments may contain passwords, and all readers
 // can see the description.

@@ -3,11 +3,11 @@ package system
 import (
 	"io/fs"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/installer/tree"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/problem"
@@ -70,8 +70,8 @@ const (
 
 var (
 	// Ubuntu has its pools in a sourcedir. They use NTS, and chrony trusts no plain server while they are unreachable.
-	sourceRE = lazyregexp.New(`(?m)^[ \t]*(server|pool|sourcedir)[ \t]`)
-	markRE   = lazyregexp.New(`(?m)^(` + replacedMark + `|` + addedMark + `.*\n)`)
+	sourceRE = regexp.MustCompile(`(?m)^[ \t]*(server|pool|sourcedir)[ \t]`)
+	markRE   = regexp.MustCompile(`(?m)^(` + replacedMark + `|` + addedMark + `.*\n)`)
 )
 
 // configure replaces the servers of the client. Without servers in the plan, the client has those of the image.

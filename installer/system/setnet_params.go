@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clustervision/luna/installer/network"
 	"github.com/clustervision/luna/installer/tree"
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/netconf"
 	"github.com/clustervision/luna/plan/problem"
@@ -67,7 +67,7 @@ func (m manager) withUsableParams(t tree.Tree, p plan.Plan, booted network.Inter
 const parseTimeout = 20 * time.Second
 
 // placeRE matches the file name and the line number at the start of a message.
-var placeRE = lazyregexp.New(`^(\S+: )?/\S+: `)
+var placeRE = regexp.MustCompile(`^(\S+: )?/\S+: `)
 
 // parse runs the parser of the manager in the tree, with a copy of the file in a temporary directory.
 func (m manager) parse(t tree.Tree, f file) error {

@@ -5,10 +5,10 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/clustervision/luna/installer/tree"
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Files with names that storage servers and file systems use to distinguish machines. Packages create the files
@@ -60,8 +60,8 @@ func deriveID(machineID, purpose string, size int) []byte {
 var (
 	// initiatorRE matches lines that set the name. With GenerateName Debian creates a random name at the first
 	// boot.
-	initiatorRE = lazyregexp.New(`(?m)^[ \t]*(?:InitiatorName|GenerateName)[ \t]*=[ \t]*(.*)\n?`)
-	iqnRE       = lazyregexp.New(`^iqn\.[^:\s]+:(?:[^\s]*:)?`)
+	initiatorRE = regexp.MustCompile(`(?m)^[ \t]*(?:InitiatorName|GenerateName)[ \t]*=[ \t]*(.*)\n?`)
+	iqnRE       = regexp.MustCompile(`^iqn\.[^:\s]+:(?:[^\s]*:)?`)
 )
 
 // initiatorName returns the text of initiatorFile with the name of the node. The prefix of the name, up to the

@@ -2,9 +2,8 @@ package finding
 
 import (
 	"maps"
+	"regexp"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Advice is a remedy with its traits: a command against a problem.
@@ -53,11 +52,11 @@ func (s Subjects) With(name, value string) Subjects {
 }
 
 var (
-	inBraces = lazyregexp.New(`\{\w+\}`)
+	inBraces = regexp.MustCompile(`\{\w+\}`)
 	// unquoted matches a value that a shell does not change.
-	unquoted = lazyregexp.New(`^[\w@%+=:,./\[\]-]*$`)
+	unquoted = regexp.MustCompile(`^[\w@%+=:,./\[\]-]*$`)
 	// optionList matches several options that a shell does not change.
-	optionList = lazyregexp.New(`^( ?--[\w@+=,./-]+)+$`)
+	optionList = regexp.MustCompile(`^( ?--[\w@+=,./-]+)+$`)
 )
 
 // Fill replaces the names in braces.

@@ -2,8 +2,7 @@ package released
 
 import (
 	"fmt"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
+	"regexp"
 )
 
 // The sentences in this file are recognized by clients, or by a head that asks another head. Released clients recognize them too, so
@@ -33,7 +32,7 @@ func Exists(name string) string { return fmt.Sprintf("'%s' is already created", 
 // has the same words.
 func UnknownField(name string) string { return `unknown field "` + name + `"` }
 
-var unknownField = lazyregexp.New(UnknownField(`([^"]*)`))
+var unknownField = regexp.MustCompile(UnknownField(`([^"]*)`))
 
 // UnknownFieldIn returns the name from an error text with [UnknownField].
 func UnknownFieldIn(text string) (name string, found bool) {

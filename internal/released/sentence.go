@@ -5,15 +5,13 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Sentence is a message with values, for both its writer and its reader. {name} stands for a word, and {name:pattern} for a value
 // that fits a regular expression.
 type Sentence string
 
-var placeholder = lazyregexp.New(`\{[^}]+\}`)
+var placeholder = regexp.MustCompile(`\{[^}]+\}`)
 
 // With returns the message with the values in their order.
 func (s Sentence) With(values ...any) string {

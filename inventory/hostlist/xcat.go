@@ -2,17 +2,16 @@ package hostlist
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 var (
 	// increment matches node10+3, which xCAT reads as node10 and the next three nodes.
-	increment = lazyregexp.New(`^(.*?)([0-9]+)(\.[^+]*)?\+([0-9]{1,5})$`)
+	increment = regexp.MustCompile(`^(.*?)([0-9]+)(\.[^+]*)?\+([0-9]{1,5})$`)
 	// rangeEnd matches what both ends of a range can be: a name with a number.
-	rangeEnd = lazyregexp.New(`^[A-Za-z0-9][\w.-]*$`)
+	rangeEnd = regexp.MustCompile(`^[A-Za-z0-9][\w.-]*$`)
 )
 
 // RangeHint returns the hostlist for a name that is a range in the syntax of xCAT, in a sentence for the user. For other names the

@@ -1,10 +1,10 @@
 package filesync
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/netconf"
@@ -104,7 +104,7 @@ func RecordOf(inv *inventory.Inventory, s Survey) (r inventory.CardRecord, isNew
 }
 
 // deviceName finds the names in the output of network_devices.
-var deviceName = lazyregexp.New(`(?m)(^card|^virtual|\saltname) ([^\s\\]+)`)
+var deviceName = regexp.MustCompile(`(?m)(^card|^virtual|\saltname) ([^\s\\]+)`)
 
 // survey returns the zero Survey if there is nothing to compare, or if the node does not show its interfaces.
 func (s *shell) survey(n NodeSetup) Survey {

@@ -2,12 +2,12 @@ package filesync
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/authkeys"
 )
@@ -23,7 +23,7 @@ func authorized(s ssh.Signer) string {
 }
 
 // authorityRE matches the options of an authority that do not restrict a session.
-var authorityRE = lazyregexp.New(`(?i)^cert-authority(,principals="[^"]*")?$`)
+var authorityRE = regexp.MustCompile(`(?i)^cert-authority(,principals="[^"]*")?$`)
 
 // preferring returns a Login that first tries the keys which root has in a setup, without options. So the owner of an old and a new
 // key removes the old key as soon as the node has the new one.

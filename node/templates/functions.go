@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"text/template"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
@@ -130,7 +130,7 @@ func limited(f func(...any) string) func(...any) (string, error) {
 }
 
 // wideVerb matches a verb of printf with a large or variable width, or with a repeated argument.
-var wideVerb = lazyregexp.New(`%[-+# 0-9.]*([0-9]{4}|[*\[])`)
+var wideVerb = regexp.MustCompile(`%[-+# 0-9.]*([0-9]{4}|[*\[])`)
 
 func printf(format string, values ...any) (string, error) {
 	const widest = 1_000_000 // the limit of package fmt
@@ -146,6 +146,6 @@ func printf(format string, values ...any) (string, error) {
 }
 
 // formatError matches what package fmt writes for a wrong verb, or for a wrong number of values.
-var formatError = lazyregexp.New(`(?s)%!.?\(`)
+var formatError = regexp.MustCompile(`(?s)%!.?\(`)
 
 var errFormat = errors.New("the format does not fit the types or the number of its values")

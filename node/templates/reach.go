@@ -3,9 +3,9 @@ package templates
 import (
 	"iter"
 	"reflect"
+	"regexp"
 	"slices"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -85,7 +85,7 @@ func lookAlike(before, after *Renderer, was, is *inventory.Node) bool {
 }
 
 // nodeLists matches the ways in which a template reads other nodes.
-var nodeLists = lazyregexp.New(`\b(Nodes|Groups|nodes)\b`)
+var nodeLists = regexp.MustCompile(`\b(Nodes|Groups|nodes)\b`)
 
 // listsNodes reports whether a template may read other nodes than its own.
 func listsNodes(inv *inventory.Inventory) bool {

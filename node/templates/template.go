@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +16,6 @@ import (
 	"text/template/parse"
 	"time"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -394,7 +394,7 @@ func (o *output) Write(p []byte) (int, error) {
 }
 
 // errorRE matches an error of text/template: the line, the action and the reason.
-var errorRE = lazyregexp.New(`(?s)^template: ` + mainName + `:([0-9]+)(?::[0-9]+)?: (?:executing ".*?" at <(.*?)>: )?(.*)`)
+var errorRE = regexp.MustCompile(`(?s)^template: ` + mainName + `:([0-9]+)(?::[0-9]+)?: (?:executing ".*?" at <(.*?)>: )?(.*)`)
 
 // reasons translates the parts of errors that name Go types.
 var reasons = strings.NewReplacer(

@@ -1,10 +1,9 @@
 package templates
 
 import (
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // counterparts translate the fields and functions of Warewulf's templates. docs/reference/warewulf-overlays.md has the same table.
@@ -40,7 +39,7 @@ var counterparts = []struct{ names, luna string }{
 }
 
 // unknownName matches an unknown field with its type, or an unknown function, in an error of text/template.
-var unknownName = lazyregexp.New(`can't evaluate field (\w+) in type (\S+)|function "(\w+)" not defined`)
+var unknownName = regexp.MustCompile(`can't evaluate field (\w+) in type (\S+)|function "(\w+)" not defined`)
 
 // counterpart returns the end of an error about a name of Warewulf, or "".
 func counterpart(reason string) string {

@@ -6,10 +6,9 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Line is a line with a public key.
@@ -21,7 +20,7 @@ type Line struct {
 }
 
 // lineRE matches the options, the type, the key and the comment. Every key begins with AAAA in base64.
-var lineRE = lazyregexp.New(`^(?:((?:[^\s"]|"(?:\\"|[^"])*")+)\s+)??([^\s"]+)\s+(AAAA\S+)\s*(.*)$`)
+var lineRE = regexp.MustCompile(`^(?:((?:[^\s"]|"(?:\\"|[^"])*")+)\s+)??([^\s"]+)\s+(AAAA\S+)\s*(.*)$`)
 
 // parse returns a Line without a Key for a comment or an invalid line.
 func parse(text string) Line {

@@ -1,10 +1,10 @@
 package bootfiles
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/released"
 )
 
@@ -14,7 +14,7 @@ const (
 	declaredEnd   = released.DisksEnd
 )
 
-var declaredRE = lazyregexp.New(`^(UUID=\S+ \S+ \S+ \S+ 0 \d|ARRAY /dev/md/\S+ metadata=1.2 UUID=\S+)\n$`)
+var declaredRE = regexp.MustCompile(`^(UUID=\S+ \S+ \S+ \S+ 0 \d|ARRAY /dev/md/\S+ metadata=1.2 UUID=\S+)\n$`)
 
 // WithDeclared puts the lines for declared disks at the beginning of the file with a name.
 func WithDeclared(name, text string, lines []string) string {

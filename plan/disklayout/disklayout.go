@@ -13,7 +13,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/plan"
 )
@@ -214,7 +213,7 @@ func parsePercent(text string) (int, error) {
 	return n, nil
 }
 
-var sizeRE = lazyregexp.New(`^(\d{1,7}(?:\.\d{1,3})?) ?([MGT])(B|IB|)$`)
+var sizeRE = regexp.MustCompile(`^(\d{1,7}(?:\.\d{1,3})?) ?([MGT])(B|IB|)$`)
 
 // parseSize reads a size. As in the tools of Linux, only units such as GB are decimal.
 func parseSize(text string) (int64, error) {
@@ -233,7 +232,7 @@ func parseSize(text string) (int64, error) {
 	return int64(size), nil
 }
 
-var mountRE = lazyregexp.New(`^/[\w./@+-]{0,200}$`)
+var mountRE = regexp.MustCompile(`^/[\w./@+-]{0,200}$`)
 
 func parseMount(text string) (string, error) {
 	if !mountRE.MatchString(text) {
@@ -255,7 +254,7 @@ func parsePattern(text string) (string, error) {
 	return text, nil
 }
 
-var kernelName = lazyregexp.New(`^(/|sd[a-z*?[]|vd[a-z*?[]|nvme[\d*?[])`)
+var kernelName = regexp.MustCompile(`^(/|sd[a-z*?[]|vd[a-z*?[]|nvme[\d*?[])`)
 
 func parsePath(text string) (string, error) {
 	text = strings.TrimPrefix(text, "/dev/disk/by-path/")

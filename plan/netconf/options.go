@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -80,8 +80,8 @@ func SplitOptions(text string) (usable Options, dropped []DroppedOption) {
 }
 
 var (
-	numberRE = lazyregexp.New(`^(0|[1-9][0-9]{0,8})$`) // ip(8) reads 010 as 8
-	nameRE   = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+	numberRE = regexp.MustCompile(`^(0|[1-9][0-9]{0,8})$`) // ip(8) reads 010 as 8
+	nameRE   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 )
 
 // maxARPTargets is BOND_MAX_ARP_TARGETS of the kernel.

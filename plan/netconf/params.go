@@ -2,9 +2,8 @@ package netconf
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
-
-	"github.com/clustervision/luna/internal/lazyregexp"
 )
 
 // Entry is a setting in the params of an interface: a line with the lines that continue it.
@@ -33,15 +32,15 @@ type syntax struct {
 }
 
 var (
-	shellRE   = lazyregexp.New(`^((export\s+)?[A-Za-z_]\w*=|(\.|source|unset|if|then|elif|else|fi)(\s|$))`)
-	keyfileRE = lazyregexp.New(`^(\[[a-z0-9][^\]]*\]$|([a-z0-9][^=\s]*|\S+\.\S+)\s*=)`)
-	systemdRE = lazyregexp.New(`^(\[[A-Z][^\]]*\]$|[A-Z][A-Za-z0-9]*\s*=|;)`)
+	shellRE   = regexp.MustCompile(`^((export\s+)?[A-Za-z_]\w*=|(\.|source|unset|if|then|elif|else|fi)(\s|$))`)
+	keyfileRE = regexp.MustCompile(`^(\[[a-z0-9][^\]]*\]$|([a-z0-9][^=\s]*|\S+\.\S+)\s*=)`)
+	systemdRE = regexp.MustCompile(`^(\[[A-Z][^\]]*\]$|[A-Z][A-Za-z0-9]*\s*=|;)`)
 	// ifcfgRE matches the common variables of ifcfg files that look like settings of systemd.
-	ifcfgRE    = lazyregexp.New(`^(BOOTPROTO|DEFROUTE|DEVICE|DNS\d|DOMAIN|GATEWAY|HWADDR|IPADDR\d*|IPV6INIT|MASTER|MTU|NAME|NETMASK|ONBOOT|PEERDNS|PREFIX|SLAVE|STARTMODE|TYPE|ZONE)=`)
-	ifupdownRE = lazyregexp.New(`^[A-Za-z][\w-]*\s+[^\s=]`)
-	netplanRE  = lazyregexp.New(`^["']?[a-z0-9-]+["']?\s*:(\s|$)`)
+	ifcfgRE    = regexp.MustCompile(`^(BOOTPROTO|DEFROUTE|DEVICE|DNS\d|DOMAIN|GATEWAY|HWADDR|IPADDR\d*|IPV6INIT|MASTER|MTU|NAME|NETMASK|ONBOOT|PEERDNS|PREFIX|SLAVE|STARTMODE|TYPE|ZONE)=`)
+	ifupdownRE = regexp.MustCompile(`^[A-Za-z][\w-]*\s+[^\s=]`)
+	netplanRE  = regexp.MustCompile(`^["']?[a-z0-9-]+["']?\s*:(\s|$)`)
 	// quotedRE matches a line of the shell with all quotes closed.
-	quotedRE = lazyregexp.New(`^(?s:[^"'\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")*?(\s#.*)?\n$`)
+	quotedRE = regexp.MustCompile(`^(?s:[^"'\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")*?(\s#.*)?\n$`)
 )
 
 func endsWithBackslash(e Entry, _ string) bool { return strings.HasSuffix(e.Text, "\\\n") }
@@ -106,7 +105,7 @@ func ParseParams(manager, params string) (entries []Entry) {
 }
 
 // notAtBoot matches the params with which a manager does not start an interface at boot, or does not wait for it.
-var notAtBoot = lazyregexp.New(`(?im)^\s*(` +
+var notAtBoot = regexp.MustCompile(`(?im)^\s*(` +
 	`(RequiredForOnline|autoconnect|ONBOOT)\s*=\s*["']?(no|false|off|0)\b|` +
 	`(STARTMODE|ActivationPolicy|activation-mode)\s*[=:]\s*["']?(manual|off|hotplug|down|always-down)\b|` +
 	`optional:\s*(true|yes)\b)`)

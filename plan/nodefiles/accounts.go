@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/problem"
 )
@@ -265,7 +265,7 @@ func (r merger) mergeMembers(a plan.Account) {
 	r.tables[tGshadow].join(a.Name, members)
 }
 
-var directoryRE = lazyregexp.New(`(?m)^\s*passwd:[^#\n]*\b(sss|ldap|nis|winbind)\b`)
+var directoryRE = regexp.MustCompile(`(?m)^\s*passwd:[^#\n]*\b(sss|ldap|nis|winbind)\b`)
 
 // hasDirectory reports whether the node also gets users from a directory service.
 func hasDirectory(r *run) bool {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan/authkeys"
 	"github.com/clustervision/luna/plan/problem"
 )
@@ -35,7 +35,7 @@ type login struct {
 }
 
 // conditionRE matches the options after which sshd may continue with the next line of a key.
-var conditionRE = lazyregexp.New(`(?i)from=|expiry-time=|cert-authority`)
+var conditionRE = regexp.MustCompile(`(?i)from=|expiry-time=|cert-authority`)
 
 // findLogin examines a node before the first write.
 func findLogin(r *run) login {

@@ -3,9 +3,9 @@ package nodefiles
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"strings"
 
-	"github.com/clustervision/luna/internal/lazyregexp"
 	"github.com/clustervision/luna/plan/bootfiles"
 )
 
@@ -16,11 +16,11 @@ type mountPoints map[string]string
 var (
 	unitDirs = []string{"/etc/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"}
 	// kernelUnitRE matches the units that every image has. They cannot hide a home.
-	kernelUnitRE = lazyregexp.New(`^(dev|proc|run|sys)-|^tmp\.`)
-	whereRE      = lazyregexp.New(`(?m)^\s*Where\s*=\s*(/.*?)\s*$`)
-	includeRE    = lazyregexp.New(`(?m)^\+(?:file:|dir:)?(/\S+)`)
+	kernelUnitRE = regexp.MustCompile(`^(dev|proc|run|sys)-|^tmp\.`)
+	whereRE      = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/.*?)\s*$`)
+	includeRE    = regexp.MustCompile(`(?m)^\+(?:file:|dir:)?(/\S+)`)
 	// mapLineRE matches the directory and the map in a line of autofs.
-	mapLineRE = lazyregexp.New(`(?m)^[ \t]*(/\S*)[ \t]*(?:file(?:,sun)?:)?(\S*)`)
+	mapLineRE = regexp.MustCompile(`(?m)^[ \t]*(/\S*)[ \t]*(?:file(?:,sun)?:)?(\S*)`)
 )
 
 // findMountPoints reads the fstab, the mount units and the maps of autofs.
