@@ -12,13 +12,13 @@ require (
 	github.com/anacrolix/torrent v1.61.0
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/apex/log v1.9.0
-	github.com/bougou/go-ipmi v0.9.2
+	github.com/bougou/go-ipmi v0.10.1
 	github.com/cavaliergopher/cpio v1.0.1
-	github.com/chromedp/cdproto v0.162.8
-	github.com/chromedp/chromedp v0.25.0
+	github.com/chromedp/cdproto v0.162.10
+	github.com/chromedp/chromedp v0.25.2
 	github.com/coreos/go-systemd/v22 v22.8.0
 	github.com/cyphar/filepath-securejoin v0.7.0
-	github.com/danielgtaylor/huma/v2 v2.41.0
+	github.com/danielgtaylor/huma/v2 v2.42.0
 	github.com/docker/cli v29.10.2+incompatible
 	github.com/dustin/go-humanize v1.1.0
 	github.com/google/go-cmp v0.7.0
@@ -26,19 +26,19 @@ require (
 	github.com/gosnmp/gosnmp v1.47.0
 	github.com/hanwen/go-fuse/v2 v2.12.1
 	github.com/hashicorp/go-hclog v1.6.3
-	github.com/hashicorp/memberlist v0.6.0
-	github.com/hashicorp/raft v1.7.3
+	github.com/hashicorp/memberlist v0.7.0
+	github.com/hashicorp/raft v1.8.0
 	github.com/hashicorp/raft-boltdb/v2 v2.3.1
 	github.com/insomniacslk/dhcp v0.0.0-20260901064844-234b97448fae
 	github.com/klauspost/compress v1.21.1
 	github.com/mattn/go-isatty v0.0.24
-	github.com/mattn/go-runewidth v0.0.34
+	github.com/mattn/go-runewidth v0.0.35
 	github.com/mdlayher/packet v1.2.0
 	github.com/miekg/dns v1.1.76
 	github.com/moby/sys/mountinfo v0.8.0
 	github.com/opencontainers/umoci v0.6.0
 	github.com/pin/tftp/v3 v3.2.0
-	github.com/pkg/xattr v0.4.12
+	github.com/pkg/xattr v0.4.13
 	github.com/prometheus/client_golang v1.25.0
 	github.com/prometheus/client_model v0.6.3
 	github.com/prometheus/common v0.75.0
@@ -112,11 +112,11 @@ require (
 	github.com/gorilla/websocket v1.5.0 // indirect
 	github.com/hashicorp/errwrap v1.1.0 // indirect
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
-	github.com/hashicorp/go-metrics v0.6.0 // indirect
+	github.com/hashicorp/go-metrics v0.7.0 // indirect
 	github.com/hashicorp/go-msgpack/v2 v2.1.5 // indirect
 	github.com/hashicorp/go-multierror v1.1.1 // indirect
 	github.com/hashicorp/go-sockaddr v1.0.7 // indirect
-	github.com/hashicorp/golang-lru v0.5.4 // indirect
+	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/huandu/xstrings v1.3.2 // indirect
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect
 	github.com/josharian/native v1.1.0 // indirect
@@ -178,3 +178,6 @@ require (
 replace github.com/pion/webrtc/v4 => ./swarm/nowebrtc
 
 replace github.com/pion/datachannel => ./swarm/nowebrtc/datachannel
+
+// raft-boltdb imports the package compat, which go-metrics 0.7 has dropped.
+replace github.com/hashicorp/go-metrics => github.com/hashicorp/go-metrics v0.6.1
