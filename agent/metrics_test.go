@@ -49,7 +49,7 @@ func largeMesh(t testing.TB, nodes int) (h1, h2, h3 *agenttest.Head) {
 	var reports []inventory.NodeStatus
 	for i := range nodes {
 		names = append(names, fmt.Sprintf("node%05d", i))
-		reports = append(reports, inventory.NodeStatus{Name: names[i], Status: inventory.Status{Stage: "install.success", Time: time.Now()}})
+		reports = append(reports, inventory.NodeStatus{Name: names[i], Stage: "install.success", Time: time.Now()})
 		if i < 150 {
 			reports[i].Stage, reports[i].Failed, reports[i].Message = "install.partscript", true, fmt.Sprintf("no disk %d", i)
 		}

@@ -33,7 +33,7 @@ func TestShutdown(t *testing.T) {
 	}
 
 	ping := func(up bool) {
-		h.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: inventory.Status{Up: up, UpSince: time.Now()}}}})
+		h.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Up: up, UpSince: time.Now()}}})
 	}
 
 	ping(true)

@@ -72,7 +72,7 @@ func TestStatusListsProblems(t *testing.T) {
 	h.Do(t, network(1), kit.AddOSImage{Name: "compute", Path: "/tree", KernVer: "6.1"},
 		kit.AddGroup{Name: "compute", OSImage: "compute", Network: network(1).Name}, kit.AddNodes{Names: []string{"node001", "node002"}, Group: "compute"},
 		kit.AddSwitches{Names: []string{"sw01"}, Network: network(1).Name, Addr: netip.MustParseAddr("10.1.9.9")},
-		inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node002", Status: inventory.Status{Stage: "install.partscript", Failed: true, Message: "no disk", Time: time.Now()}}}})
+		inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node002", Stage: "install.partscript", Failed: true, Message: "no disk", Time: time.Now()}}})
 
 	s := status()
 	text := strings.Join(s.Warnings, "\n")

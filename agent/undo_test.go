@@ -64,7 +64,7 @@ func TestPlainUndoRevertsThePromotionOfARollout(t *testing.T) {
 	if err != nil || len(turns.Turns) != 1 {
 		t.Fatalf("turns %+v, error %v", turns, err)
 	}
-	s.head.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n1", Status: inventory.Status{Stage: inventory.StageRequest, Version: draft, Time: time.Now()}}}})
+	s.head.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n1", Stage: inventory.StageRequest, Version: draft, Time: time.Now()}}})
 	s.runs("n1", draft)
 	request.Wishes = nil
 	request.Results = []canary.TurnResult{{Node: "n1", Outcome: canary.OutcomeHealthy, Restarted: true}}

@@ -26,7 +26,7 @@ func TestChangeNamesItsSync(t *testing.T) {
 		}
 	}
 	report := func(node, stage string) {
-		a.head.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: node, Status: inventory.Status{Stage: stage, Time: time.Now()}}}})
+		a.head.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: node, Stage: stage, Time: time.Now()}}})
 	}
 	check("account add bob uid=1000 gid=1000", "")
 	check("node add n[3-4] -g g", "")

@@ -148,7 +148,7 @@ func (s versionSite) boots(version string, nodes ...string) {
 // runs records that a node has installed a version.
 func (s versionSite) runs(node, version string) {
 	s.head.Do(s.T, inventory.RecordStatus{Statuses: []inventory.NodeStatus{
-		{Name: node, Status: inventory.Status{Stage: plan.StageSuccess, Version: version, Time: time.Now(), Head: "h1"}},
+		{Name: node, Stage: plan.StageSuccess, Version: version, Time: time.Now(), Head: "h1"},
 	}})
 }
 

@@ -112,12 +112,10 @@ func (c *Client) exchange(req *http.Request) (*http.Response, error) {
 	}}))
 	resp, err := c.HTTP.Do(req)
 	if err != nil {
-		var refused *inventory.Error
-		if errors.As(err, &refused) {
+		if refused, ok := errors.AsType[*inventory.Error](err); ok {
 			return nil, refused // an error of the transport, with a better description
 		}
-		var u *url.Error
-		if errors.As(err, &u) {
+		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err
 		}
 		at := " at " + c.Base

@@ -117,7 +117,7 @@ func (r *redfishAccounts) readOwn(ctx context.Context) error {
 	for _, link := range []string{named, standardAccounts + "/" + url.PathEscape(r.user), standardAccounts + "/1", standardAccounts + "/2"} {
 		own, err := r.get(ctx, link)
 		if link == named && errors.Is(err, ErrPrivilege) { // the BMC permits only the change
-			own, err = &resource{link: link, accountProperties: accountProperties{UserName: r.user}}, nil
+			own, err = &resource{link: link, UserName: r.user}, nil
 		}
 		if err == nil && own.UserName == r.user {
 			r.all = []*resource{own}

@@ -131,7 +131,7 @@ func TestRedfishNextBoot(t *testing.T) {
 	}
 	t.Run("Supermicro discards the change", func(t *testing.T) {
 		t.Parallel()
-		_, to := redfishBMC(t, redfishsim.Config{Quirks: redfishsim.Quirks{DiscardsBoot: true}})
+		_, to := redfishBMC(t, redfishsim.Config{DiscardsBoot: true})
 		to.Boot.Device = bmc.PXE
 		_, err := bmc.Do(t.Context(), to, bmc.NextBoot)
 		wantError(t, err, `has not stored it: the boot override is "Pxe", "Disabled", "Legacy"`)

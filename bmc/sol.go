@@ -195,7 +195,7 @@ func (c *Console) start() {
 
 func (c *Console) resend() {
 	c.sent = time.Now()
-	c.write(&types.SOLPayloadRequest{SOLPayloadPacket: types.SOLPayloadPacket{SequenceNumber: c.outSeq, CharacterData: c.packet}})
+	c.write(&types.SOLPayloadRequest{SequenceNumber: c.outSeq, CharacterData: c.packet})
 }
 
 // tick repeats lost packets, keeps the session alive, and ends the console of a silent BMC. During an outage, the input waits.
@@ -310,6 +310,6 @@ func (c *Console) handle(p *types.SOLPayloadPacket) (output []byte) {
 		output = p.CharacterData[:min(len(p.CharacterData), 255)]
 		c.inSeq, c.inCount = p.SequenceNumber, uint8(len(output))
 	}
-	c.write(&types.SOLPayloadRequest{SOLPayloadPacket: types.SOLPayloadPacket{AckedSequenceNumber: c.inSeq, AcceptedCharacterCount: c.inCount}})
+	c.write(&types.SOLPayloadRequest{AckedSequenceNumber: c.inSeq, AcceptedCharacterCount: c.inCount})
 	return output
 }

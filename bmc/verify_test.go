@@ -162,7 +162,7 @@ func TestDisableOverRedfish(t *testing.T) {
 				}
 				return false
 			}
-			_, to := redfishBMC(t, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{AdmitsDisabled: tt.lies}, Intercept: count})
+			_, to := redfishBMC(t, redfishsim.Config{AdmitsDisabled: tt.lies, Intercept: count})
 			second := bmc.Login{User: "second", Password: "Second-1"}
 			if err := openAccounts(t, to).Set(t.Context(), bmc.Account{Login: second, ID: 3}, nil); err != nil {
 				t.Fatal(err)
@@ -192,7 +192,7 @@ func TestDisableAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			sim, redfish := redfishBMC(t, redfishsim.Config{})
-			if err := openAccounts(t, redfish).Set(t.Context(), bmc.Account{Login: bmc.Login{User: "root", Password: "0penBmc"}}, nil); err != nil {
+			if err := openAccounts(t, redfish).Set(t.Context(), bmc.Account{User: "root", Password: "0penBmc"}, nil); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := openAccounts(t, redfish).Disable(t.Context(), "root"); err != nil {

@@ -57,7 +57,7 @@ func TestSecondHead(t *testing.T) {
 // TestOrderOfNameServers verifies that the order depends only on the MAC address, as in earlier releases.
 func TestOrderOfNameServers(t *testing.T) {
 	tx := stormInventory().Begin()
-	tx.Put(&inventory.Cluster{ClusterSettings: inventory.ClusterSettings{DNS: true}})
+	tx.Put(&inventory.Cluster{DNS: true})
 	inv := tx.Commit(3)
 	network, _ := inv.NetworkOf(stormAddress(0))
 	for node := range 24 {

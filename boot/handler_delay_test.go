@@ -60,7 +60,7 @@ func TestDelayedInstallations(t *testing.T) {
 	n.Netboot = 90
 	s.put(&n)
 	for after, want := range map[*string]int{nil: http.StatusServiceUnavailable, new("disk"): http.StatusServiceUnavailable, new("osimage"): http.StatusOK} {
-		s.put(&inventory.Netboot{ID: 90, Name: "tool", NetbootSettings: inventory.NetbootSettings{Script: "#!ipxe", After: after}})
+		s.put(&inventory.Netboot{ID: 90, Name: "tool", Script: "#!ipxe", After: after})
 		answers(script(macOne), want)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/cavaliergopher/cpio"
 
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/plan"
 )
 
 func TestMicrocodeInScripts(t *testing.T) {
@@ -29,7 +28,7 @@ func TestMicrocodeInScripts(t *testing.T) {
 		before, _ := KexecOf(Site{Inventory: s.inv}, &n)
 		n.KernOpts = strings.Repeat(test.option, maxCmdline-grubCmdline-len(before.Args)-1)
 		s.put(&n)
-		s.put(&inventory.HardwareRecord{Node: n.ID, MAC: test.mac, Hardware: plan.Hardware{Microcode: test.cpus}})
+		s.put(&inventory.HardwareRecord{Node: n.ID, MAC: test.mac, Microcode: test.cpus})
 		site := Site{Inventory: s.inv}
 		if k, err := KexecOf(site, &n); err != nil || strings.Contains(k.Args, "luna.microcode=amd") != test.selects {
 			t.Errorf("%s: kexec has %q: %v", name, k.Args, err)

@@ -213,9 +213,9 @@ func TestGRUBWithoutHTTP(t *testing.T) {
 	if got := s.bootScript(macOne, ""); strings.Contains(got, "http,") || !strings.Contains(got, "(tftp,10.30.0.251)") || !strings.Contains(got, "if linuxefi ") {
 		t.Errorf("the script is:\n%s", got)
 	}
-	s.put(&inventory.HardwareRecord{Node: 51, Hardware: plan.Hardware{Cards: []plan.HardwarePart{
+	s.put(&inventory.HardwareRecord{Node: 51, Cards: []plan.HardwarePart{
 		{Name: "Ethernet 1af4:1000"}, {Name: "NVMe 144d:a808"}, {Name: "Ethernet 14e4:1644 with 4 lanes"},
-	}}})
+	}})
 	if got := s.bootScript(macOne, ""); !strings.Contains(got, `?card=01:14:e4:16:44,01:1a:f4:10:00"`) {
 		t.Errorf("the script does not request the drivers of the reported cards:\n%s", got)
 	}

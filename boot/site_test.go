@@ -33,7 +33,8 @@ const testTicket = "TICKET-TICKET-TICKET-TICKET-TICK"
 
 func hash(digit string) string { return strings.Repeat(digit, 64) }
 
-func ptr[T any](v T) *T { return &v }
+//go:fix inline
+func ptr[T any](v T) *T { return new(v) }
 
 // fixture returns a cluster of three heads with two networks. node001 has a static address, node002 boots from its
 // disk, node003 has no MAC address, the image of node004 is not packed, the image of node005 is on too few heads, and
@@ -71,9 +72,9 @@ func fixtureObjects() []any {
 			Interfaces: []inventory.Interface{
 				{ID: 1, Name: "BMC", Network4: 11},
 				{ID: 2, Name: inventory.BootIF, Network4: 10},
-				{ID: 3, Name: "ib0", Network4: 11, InterfaceSettings: inventory.InterfaceSettings{Params: "MTU=2044\nCONNECTED_MODE=yes\n"}},
+				{ID: 3, Name: "ib0", Network4: 11, Params: "MTU=2044\nCONNECTED_MODE=yes\n"},
 			},
-			GroupSettings: inventory.GroupSettings{PreScript: ptr(""), PartScript: ptr("mount -t tmpfs tmpfs /sysroot\n"), PostScript: ptr("echo 'root:secret' | chpasswd -R /sysroot\n")},
+			PreScript: new(""), PartScript: new("mount -t tmpfs tmpfs /sysroot\n"), PostScript: new("echo 'root:secret' | chpasswd -R /sysroot\n"),
 		}
 	}
 	node := func(id, group inventory.ID, name string, mac inventory.MAC, last byte) *inventory.Node {
@@ -87,13 +88,13 @@ func fixtureObjects() []any {
 		}
 	}
 	objects := []any{
-		&inventory.Cluster{ClusterSettings: inventory.ClusterSettings{FrontendAddress: addr("10.30.255.254"), FrontendPort: 7050, Replicas: 2}, Secrets: secrets},
-		&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/16"), Gateway: ptr(addr("10.30.255.254")), NSIP: addr("10.30.0.250"), Range: inventory.AddrRanges{{Start: addr("10.30.128.1"), End: addr("10.30.128.254")}}}},
-		&inventory.Network{ID: 11, Name: "ipmi", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.31.0.0/16"), NSIP: addr("10.31.255.254")}},
-		&inventory.Network{ID: 12, Name: "six", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("fd00:30::/64"), NSIP: addr("fd00:30::250")}},
-		&inventory.OSImage{ID: 20, Name: "compute", OSImageSettings: inventory.OSImageSettings{KernVer: "6.1.0-1-amd64", KernOpts: "console=ttyS0,115200  quiet"}},
-		&inventory.OSImage{ID: 21, Name: "raw", OSImageSettings: inventory.OSImageSettings{KernVer: "6.1.0-1-amd64"}},
-		&inventory.OSImage{ID: 22, Name: "young", OSImageSettings: inventory.OSImageSettings{KernVer: "6.1.0-1-amd64"}},
+		&inventory.Cluster{FrontendAddress: addr("10.30.255.254"), FrontendPort: 7050, Replicas: 2, Secrets: secrets},
+		&inventory.Network{ID: 10, Name: "cluster", Prefix: prefix("10.30.0.0/16"), Gateway: new(addr("10.30.255.254")), NSIP: addr("10.30.0.250"), Range: inventory.AddrRanges{{Start: addr("10.30.128.1"), End: addr("10.30.128.254")}}},
+		&inventory.Network{ID: 11, Name: "ipmi", Prefix: prefix("10.31.0.0/16"), NSIP: addr("10.31.255.254")},
+		&inventory.Network{ID: 12, Name: "six", Prefix: prefix("fd00:30::/64"), NSIP: addr("fd00:30::250")},
+		&inventory.OSImage{ID: 20, Name: "compute", KernVer: "6.1.0-1-amd64", KernOpts: "console=ttyS0,115200  quiet"},
+		&inventory.OSImage{ID: 21, Name: "raw", KernVer: "6.1.0-1-amd64"},
+		&inventory.OSImage{ID: 22, Name: "young", KernVer: "6.1.0-1-amd64"},
 		version(versionA, 20, 31, 33),
 		version(versionB, 22, 31),
 		head(31, "h1", "10.30.0.251", "fd00:30::251"),
@@ -239,7 +240,7 @@ func TestHeadsOfAnIPv6Node(t *testing.T) {
 	script := Site{Inventory: inv, At: netip.MustParsePrefix("10.30.0.0/16")}.BootScript(mustNode(t, inv, "node006"), testTicket)
 	_, heads, _ := strings.Cut(script, "luna.heads=")
 	heads, _, _ = strings.Cut(heads, " ")
-	for _, h := range strings.Split(heads, ",") {
+	for h := range strings.SplitSeq(heads, ",") {
 		if !strings.HasPrefix(h, "[fd00:30::") {
 			t.Errorf("a kernel with only an IPv6 address gets the head %q", h)
 		}
@@ -285,8 +286,8 @@ func TestPlanOfABond(t *testing.T) {
 	old, _ := tx.Group("compute")
 	g := *old
 	g.Interfaces = append(slices.Clone(old.Interfaces),
-		inventory.Interface{ID: 4, Name: "bond0", InterfaceSettings: inventory.InterfaceSettings{Members: []string{inventory.BootIF}, Options: "mode=1", MTU: 9000}},
-		inventory.Interface{ID: 5, Name: "bond0.100", InterfaceSettings: inventory.InterfaceSettings{Routes: []string{"10.50.0.0/16=10.31.0.9"}}})
+		inventory.Interface{ID: 4, Name: "bond0", Members: []string{inventory.BootIF}, Options: "mode=1", MTU: 9000},
+		inventory.Interface{ID: 5, Name: "bond0.100", Routes: []string{"10.50.0.0/16=10.31.0.9"}})
 	tx.Put(&g)
 	inv := tx.Commit(2)
 	p, err := Site{Inventory: inv}.Plan(mustNode(t, inv, "node001"), "")
@@ -419,7 +420,7 @@ func TestUnreachableHeads(t *testing.T) {
 // A kernel command line that the kernel would cut off is an error.
 func TestLongKernelOptions(t *testing.T) {
 	tx := fixture().Begin()
-	tx.Put(&inventory.OSImage{ID: 20, Name: "compute", OSImageSettings: inventory.OSImageSettings{KernOpts: strings.Repeat("x", maxCmdline)}})
+	tx.Put(&inventory.OSImage{ID: 20, Name: "compute", KernOpts: strings.Repeat("x", maxCmdline)})
 	inv := tx.Commit(2)
 	script := Site{Inventory: inv}.BootScript(mustNode(t, inv, "node001"), testTicket)
 	if strings.Contains(script, "imgargs kernel ") || !strings.Contains(script, "shorten the kernel options") {
@@ -464,7 +465,7 @@ func TestPlanOfTheBMC(t *testing.T) {
 		with := *g
 		with.BMCSetup = 60
 		tx.Put(&with)
-		tx.Put(&inventory.BMCSetup{ID: 60, Name: "base", BMCSettings: inventory.BMCSettings{User: "ladmin", Password: fixed, UserID: 3, NetChannel: 1, MgmtChannel: 1}})
+		tx.Put(&inventory.BMCSetup{ID: 60, Name: "base", User: "ladmin", Password: fixed, UserID: 3, NetChannel: 1, MgmtChannel: 1})
 		for _, name := range []string{"node001", "node003"} {
 			n := *mustNode(t, &tx.Inventory, name)
 			n.SetupBMC = true

@@ -18,7 +18,7 @@ import (
 // declare adds an option for each field, without the fields in except and the fields that are objects.
 func (ch *fieldChanges) declare(c *cobra.Command, except ...string) {
 	letters := map[string]string{}
-	for _, option := range strings.Fields(syntax12.Options[ch.object]) {
+	for option := range strings.FieldsSeq(syntax12.Options[ch.object]) {
 		name, letter, _ := strings.Cut(option, ":")
 		letters[name] = letter
 	}

@@ -102,7 +102,7 @@ func writeCommands(w io.Writer, c *cobra.Command) {
 		title = "Other commands"
 		for _, task := range tasks {
 			var list []fact
-			for _, name := range strings.Fields(task.commands) {
+			for name := range strings.FieldsSeq(task.commands) {
 				if i := slices.IndexFunc(remaining, func(sub *cobra.Command) bool { return sub.Name() == name }); i >= 0 {
 					list = append(list, commandText(remaining[i]))
 					remaining = slices.Delete(remaining, i, i+1)

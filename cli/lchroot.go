@@ -85,7 +85,7 @@ func doubtOfTree(img api.OSImage) string {
 		if v.Serial == 0 && len(origin) == 0 { // an earlier release has recorded nothing
 			return ""
 		}
-		return origin.Doubt(img.Name, &inventory.ImageVersion{ID: v.ID, ImageLineage: inventory.ImageLineage{Serial: v.Serial, PackedBy: v.PackedBy}})
+		return origin.Doubt(img.Name, &inventory.ImageVersion{ID: v.ID, Serial: v.Serial, PackedBy: v.PackedBy})
 	}
 	return ""
 }

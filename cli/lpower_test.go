@@ -136,7 +136,7 @@ func TestPowerResults(t *testing.T) {
 	cmd.SetOut(&out)
 	cmd.SetErr(&errs)
 	s := &session{cmd: cmd, Client: &api.Client{}}
-	p := power{PowerRequest: api.PowerRequest{Do: "cycle"}, nodes: []string{"node0", "node1", "node2"}, results: map[string]*api.PowerResult{}}
+	p := power{Do: "cycle", nodes: []string{"node0", "node1", "node2"}, results: map[string]*api.PowerResult{}}
 	p.results["node1"] = &api.PowerResult{Node: "node1", Verified: true}
 	if p.printFinished(s); out.Len() > 0 {
 		t.Errorf("node1 was printed before node0: %q", &out)

@@ -90,7 +90,7 @@ func restartInto(ctx context.Context, s *session, entry, firmware string, timeou
 		return nil
 	}
 	nodes := hostlist.Compress(names)
-	status := power{PowerRequest: api.PowerRequest{Do: string(bmc.Status), Timeout: timeout}, quiet: true}
+	status := power{Do: string(bmc.Status), Timeout: timeout, quiet: true}
 	if err := status.run(ctx, s, nodes); err != nil {
 		s.note("nothing was changed. Leave these nodes out, or select the entry without --restart")
 		return err
@@ -99,7 +99,7 @@ func restartInto(ctx context.Context, s *session, entry, firmware string, timeou
 		return err
 	}
 	s.tellWarnings() // before the reset
-	device := power{PowerRequest: api.PowerRequest{Do: string(bmc.NextBoot), Timeout: timeout}, quiet: true}
+	device := power{Do: string(bmc.NextBoot), Timeout: timeout, quiet: true}
 	device.Boot = api.NextBoot{Device: "pxe", Firmware: firmware}
 	if device.run(ctx, s, nodes) != nil {
 		s.warn("these machines start the entry only if the network comes first in their boot order")
@@ -113,7 +113,7 @@ func restartInto(ctx context.Context, s *session, entry, firmware string, timeou
 		byOperation[string(do)] = append(byOperation[string(do)], name)
 	}
 	for _, do := range slices.Sorted(maps.Keys(byOperation)) {
-		start := power{PowerRequest: api.PowerRequest{Do: do, Timeout: timeout}}
+		start := power{Do: do, Timeout: timeout}
 		err = cmp.Or(err, start.run(ctx, s, hostlist.Compress(byOperation[do])))
 	}
 	if err != nil {

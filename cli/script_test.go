@@ -119,13 +119,12 @@ func (h *testHead) arrange(args ...string) error {
 	case "drops":
 		return h.propose(inventory.RecordHolder{Version: "0123456789abcdef", Head: "h2"})
 	case "status":
-		return h.propose(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: args[1], Status: inventory.Status{
-			Stage: "install.download", Time: time.Now().Add(-70 * time.Second), Head: "h1",
-		}}}})
+		return h.propose(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: args[1],
+			Stage: "install.download", Time: time.Now().Add(-70 * time.Second), Head: "h1"}}})
 	case "up":
 		return h.propose(inventory.RecordStatus{Statuses: []inventory.NodeStatus{
-			{Name: args[1], Status: inventory.Status{Stage: plan.StageSuccess, Time: time.Now(), Head: "h1"}},
-			{Name: args[1], Status: inventory.Status{Up: true, UpSince: time.Now()}},
+			{Name: args[1], Stage: plan.StageSuccess, Time: time.Now(), Head: "h1"},
+			{Name: args[1], Up: true, UpSince: time.Now()},
 		}})
 	case "hardware": // NODE, and the slots with a DIMM
 		n, _ := h.machine.View().Node(args[1])

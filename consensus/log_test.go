@@ -59,8 +59,7 @@ func TestLimiterForgets(t *testing.T) {
 
 func TestWatermark(t *testing.T) {
 	var w watermark
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
+	ctx := t.Context()
 	done := make(chan uint64, 10)
 	for _, index := range []uint64{3, 1, 2} {
 		go func() {

@@ -66,8 +66,7 @@ func TestWrongChecksum(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := s.GetLog(1, new(raft.Log))
-	var damaged *DamagedError
-	if !errors.As(err, &damaged) {
+	if _, ok := errors.AsType[*DamagedError](err); !ok {
 		t.Fatalf("GetLog returned %v, want a DamagedError", err)
 	}
 	for _, want := range []string{s.path, "entry 1", "'h1'", "join it again"} {

@@ -97,7 +97,7 @@ func TestHeadOfAnotherCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	var vote raft.RequestVoteResponse
-	request := &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("h2")}, Term: 1000, LeadershipTransfer: true}
+	request := &raft.RequestVoteRequest{ProtocolVersion: 3, ID: []byte("h2"), Term: 1000, LeadershipTransfer: true}
 	server := raft.ServerAddress("h1@" + heads[0].RaftAddr().String())
 	conn, err := stranger.replica.transport.stream.Dial(server, time.Second)
 	if err == nil {

@@ -68,7 +68,7 @@ func newCluster(t testing.TB) *cluster {
 // do applies a command at a time before now.
 func (c *cluster) do(t testing.TB, ago time.Duration, command inventory.Command) {
 	t.Helper()
-	b, err := inventory.Envelope{Asker: inventory.Asker{By: "eva"}, At: now.Add(-ago), Command: command}.Encode()
+	b, err := inventory.Envelope{By: "eva", At: now.Add(-ago), Command: command}.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}

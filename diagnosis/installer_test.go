@@ -25,7 +25,7 @@ func TestOldInstaller(t *testing.T) {
 func TestOtherArchitecture(t *testing.T) {
 	c := newCluster(t)
 	message := released.Architecture + " arm64, but version 0123456789abcdef of osimage 'compute' is for amd64: move node"
-	c.do(t, time.Hour, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: inventory.Status{Stage: inventory.StageRequest, Failed: true, Message: message}}}})
+	c.do(t, time.Hour, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Stage: inventory.StageRequest, Failed: true, Message: message}}})
 	f := ruleFor(t, "other-architecture", c.explain(state.NodeState{State: state.Failed}))
 	if want := "the machine has the architecture arm64, and osimage compute is for amd64"; f.Cause != want {
 		t.Errorf("the cause is %q, want %q", f.Cause, want)

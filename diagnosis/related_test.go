@@ -20,7 +20,7 @@ func TestRelated(t *testing.T) {
 		name := func(i int) string { return fmt.Sprintf("n%04d", i) }
 		for i := 1; i <= size; i++ {
 			port := fmt.Sprint(i % (size - 1)) // the first and the last node share a port
-			tx.Put(&inventory.Node{ID: inventory.ID(i), Name: name(i), Group: 9000, Switch: 9001, NodeSettings: inventory.NodeSettings{Port: &port}})
+			tx.Put(&inventory.Node{ID: inventory.ID(i), Name: name(i), Group: 9000, Switch: 9001, Port: &port})
 		}
 		for i, s := range []inventory.Status{{Up: true, UpSince: now}, {UpSince: now}, {Stage: plan.StageSuccess}, {Stage: inventory.StageRequest, Failed: true}} {
 			s.Node = inventory.ID(size - 1 - i)

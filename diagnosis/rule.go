@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/finding"
@@ -113,12 +114,12 @@ func says(pattern string, phrases ...string) func(*node) *match {
 		}
 		console := n.site.Console[n.Name]
 		console = console[max(0, len(console)-freshLines):] // earlier lines are from earlier problems
-		for i := len(console) - 1; i >= 0; i-- {
-			if n.isLocal && strings.Contains(console[i], inventory.MessageLocalBoot) { // iPXE prints this line before the disk boots
+		for _, c := range slices.Backward(console) {
+			if n.isLocal && strings.Contains(c, inventory.MessageLocalBoot) { // iPXE prints this line before the disk boots
 				break
 			}
-			if m := named(re, console[i]); m != nil {
-				m.output = []string{"console: " + strings.TrimSpace(console[i])}
+			if m := named(re, c); m != nil {
+				m.output = []string{"console: " + strings.TrimSpace(c)}
 				return n.withGroup(m)
 			}
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
-	"github.com/clustervision/luna/plan"
 )
 
 const (
@@ -48,7 +47,7 @@ func secureBootScenes() []scene {
 		s.ShimChains = s.ShimIssuers
 	})
 	trusts := func(cas ...string) *inventory.HardwareRecord {
-		return &inventory.HardwareRecord{MAC: "52:54:00:00:00:01", Hardware: plan.Hardware{UEFICAs: cas}}
+		return &inventory.HardwareRecord{MAC: "52:54:00:00:00:01", UEFICAs: cas}
 	}
 	return []scene{
 		{rule: "shim-ca-missing", document: withGRUB, version: newShim, hardware: trusts(ca2011), reports: dhcpOnly, events: []api.Event{pxe, shim}},

@@ -202,7 +202,7 @@ func TestFilesRefuses(t *testing.T) {
 // included returns a network with an include.
 func included(include, revInclude string) *inventory.Inventory {
 	return state(
-		&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/24"), NSHostname: "master", NSIP: ip("10.30.0.254"), Include: &include, RevInclude: &revInclude}},
+		&inventory.Network{ID: 10, Name: "cluster", Prefix: prefix("10.30.0.0/24"), NSHostname: "master", NSIP: ip("10.30.0.254"), Include: &include, RevInclude: &revInclude},
 		&inventory.OtherDev{ID: 70, Name: "dev", Connected: map[inventory.ID]netip.Addr{10: ip("10.30.0.1")}},
 	)
 }

@@ -105,8 +105,8 @@ func TestHostNameResolves(t *testing.T) {
 	fast, _ := interfaces().Group("fast")
 	inSite := *fast
 	inSite.Domain = 12
-	domain := &inventory.Network{ID: 12, Name: "site", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.32.0.0/24"), NSIP: ip("10.32.0.254")}}
-	aliased := withNetwork(interfaces(), "cluster", func(n *inventory.Network) { n.Include = text("fast1 CNAME fast1-bmc") })
+	domain := &inventory.Network{ID: 12, Name: "site", Prefix: prefix("10.32.0.0/24"), NSIP: ip("10.32.0.254")}
+	aliased := withNetwork(interfaces(), "cluster", func(n *inventory.Network) { n.Include = new("fast1 CNAME fast1-bmc") })
 	for _, test := range []struct {
 		inv        *inventory.Inventory
 		name, want string
@@ -207,7 +207,7 @@ func TestNameOfAHead(t *testing.T) {
 		n := &inventory.Node{ID: 51, Name: c.node, Group: 40, Interfaces: addresses{1: {V4: ip(c.address)}}}
 		inv := state(n,
 			&inventory.Head{ID: 31, Name: "h1.site", Address: ip("10.30.0.9"), Addresses: []netip.Prefix{prefix("10.30.0.9/24")}},
-			&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/24"), NSHostname: "master", NSIP: ip("10.30.0.254")}},
+			&inventory.Network{ID: 10, Name: "cluster", Prefix: prefix("10.30.0.0/24"), NSHostname: "master", NSIP: ip("10.30.0.254")},
 			&inventory.Group{ID: 40, Name: "compute", Interfaces: []inventory.Interface{{ID: 1, Name: inventory.BootIF, Network4: 10}}},
 		)
 		for _, notices := range [][]Notice{Faults(inv), FaultsAround(inv, []*inventory.Node{n})} {

@@ -19,9 +19,9 @@ func TestKnownHosts(t *testing.T) {
 	addr := netip.MustParseAddr
 	tx := inventory.Empty().Begin()
 	tx.Put(&inventory.Cluster{Secrets: inventory.Secrets{IdentityKey: []byte("key")}})
-	tx.Put(&inventory.Network{ID: 1, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.30.0.0/16")}})
-	tx.Put(&inventory.Network{ID: 2, Name: "ipmi", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.31.0.0/16")}})
-	tx.Put(&inventory.Network{ID: 3, Name: "ib", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.32.0.0/16")}})
+	tx.Put(&inventory.Network{ID: 1, Name: "cluster", Prefix: netip.MustParsePrefix("10.30.0.0/16")})
+	tx.Put(&inventory.Network{ID: 2, Name: "ipmi", Prefix: netip.MustParsePrefix("10.31.0.0/16")})
+	tx.Put(&inventory.Network{ID: 3, Name: "ib", Prefix: netip.MustParsePrefix("10.32.0.0/16")})
 	tx.Put(&inventory.Group{ID: 5, Name: "compute", Domain: 1, Interfaces: []inventory.Interface{
 		{ID: 6, Name: inventory.BootIF, Network4: 1}, {ID: 7, Name: inventory.BMC, Network4: 2}, {ID: 8, Name: "ib0", Network4: 3},
 	}})

@@ -18,7 +18,7 @@ func TestReverseZonesForBIND(t *testing.T) {
 		{"192.0.2.32/27", "192.0.2.62", "192.0.2.33", "40 CNAME x.org.", "2.0.192 with a notice"},
 	} {
 		inv := state(
-			&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix(c.network), NSHostname: "master", NSIP: ip(c.server), RevInclude: &c.lines}},
+			&inventory.Network{ID: 10, Name: "cluster", Prefix: prefix(c.network), NSHostname: "master", NSIP: ip(c.server), RevInclude: &c.lines},
 			&inventory.OtherDev{ID: 70, Name: "dev", Connected: map[inventory.ID]netip.Addr{10: ip(c.device)}},
 		)
 		files, notices, err := Files(inv, "/etc/zones", "/")

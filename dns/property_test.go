@@ -71,7 +71,7 @@ func anyInventory(t *rapid.T) *inventory.Inventory {
 		n := rapid.SampledFrom(networks).Draw(t, "network")
 		s, d := next(), next()
 		if a := draw(n); own(n, inventory.OwnerSwitch, s, 0, a) {
-			tx.Put(&inventory.Switch{ID: s, Name: name, Network: n.ID, SwitchSettings: inventory.SwitchSettings{Addr: a}})
+			tx.Put(&inventory.Switch{ID: s, Name: name, Network: n.ID, Addr: a})
 		}
 		dev := &inventory.OtherDev{ID: d, Name: name, Connected: map[inventory.ID]netip.Addr{}}
 		for _, n := range networks {
@@ -100,9 +100,9 @@ func anyNetworks(t *rapid.T, tx *inventory.Tx, next func() inventory.ID, own fun
 		if overlaps {
 			continue
 		}
-		n := &inventory.Network{ID: next(), Name: fmt.Sprintf("Net%d", i), NetworkSettings: inventory.NetworkSettings{Prefix: p, NSHostname: rapid.SampledFrom([]string{"", "master", "a"}).Draw(t, "ns")}}
+		n := &inventory.Network{ID: next(), Name: fmt.Sprintf("Net%d", i), Prefix: p, NSHostname: rapid.SampledFrom([]string{"", "master", "a"}).Draw(t, "ns")}
 		if rapid.Bool().Draw(t, "included") {
-			n.Include, n.RevInclude = text(anyInclude(t)), text(anyInclude(t))
+			n.Include, n.RevInclude = new(anyInclude(t)), new(anyInclude(t))
 		}
 		_, n.NSIP = inventory.Hosts(p)
 		own(n, inventory.OwnerNetwork, n.ID, 0, n.NSIP)

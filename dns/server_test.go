@@ -162,7 +162,7 @@ func TestRefresh(t *testing.T) {
 	if s.refresh() != nil {
 		t.Error("a new table after the report of a node")
 	}
-	r.put(&inventory.Switch{ID: 61, Name: "sw2", Network: 11, SwitchSettings: inventory.SwitchSettings{Addr: ip("10.31.0.77")}})
+	r.put(&inventory.Switch{ID: 61, Name: "sw2", Network: 11, Addr: ip("10.31.0.77")})
 	if s.refresh() == nil {
 		t.Error("no new table after a new switch")
 	}

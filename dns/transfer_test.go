@@ -84,7 +84,7 @@ func TestTransfer(t *testing.T) {
 			t.Errorf("%s: %d records, want %d", name, got, test.want)
 		}
 	}
-	r.put(&inventory.Cluster{ClusterSettings: inventory.ClusterSettings{DNS: true, DNSSecondaries: []netip.Addr{ip("127.0.0.2")}}})
+	r.put(&inventory.Cluster{DNS: true, DNSSecondaries: []netip.Addr{ip("127.0.0.2")}})
 	s.refresh()
 	if got := records(new(miekg.Msg).SetAxfr("cluster.")); got != -1 {
 		t.Errorf("an unknown client gets %d records", got)

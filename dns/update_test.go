@@ -89,7 +89,7 @@ func anyChange(t *rapid.T, tx *inventory.Tx, id inventory.ID) {
 	name := rapid.SampledFrom([]string{"a", "WWW", "ns.b", "x.w", "h1", "q." + network.Name}).Draw(t, "name")
 	nodes, kind := slices.Collect(tx.Nodes()), rapid.IntRange(0, 7).Draw(t, "kind")
 	if len(nodes) == 0 || kind == 0 {
-		network.Include = text("www CNAME b\nsub NS ns.b\n*.w A 10.0.0.1")
+		network.Include = new("www CNAME b\nsub NS ns.b\n*.w A 10.0.0.1")
 		tx.Put(&network)
 		a := anyAddress(t, network.Prefix)
 		tx.Put(&inventory.Head{ID: 1, Name: "h1", Address: a, Addresses: []netip.Prefix{netip.PrefixFrom(a, network.Prefix.Bits())}})

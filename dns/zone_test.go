@@ -18,7 +18,8 @@ var (
 	prefix = netip.MustParsePrefix
 )
 
-func text(s string) *string { return &s }
+//go:fix inline
+func text(s string) *string { return new(s) }
 
 // state returns an inventory with the objects, at index 7.
 func state(objects ...any) *inventory.Inventory {
@@ -35,13 +36,13 @@ type addresses = map[inventory.ID]inventory.Addresses
 func site() *inventory.Inventory {
 	objects := []any{
 		&inventory.Network{
-			ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/16"), NSHostname: "master", NSIP: ip("10.30.255.254"), Include: text("\tMX 10 mail ; the site's\nmail A 10.30.200.1\nwww 300 IN CNAME node001\n_ldap._tcp SRV 0 5 389 master\nnote TXT \"one; two\"\n$GENERATE 1-2 gpu$ A 10.30.201.$\n"), RevInclude: text("1.200 PTR mail.cluster.")},
+			ID: 10, Name: "cluster", Prefix: prefix("10.30.0.0/16"), NSHostname: "master", NSIP: ip("10.30.255.254"), Include: new("\tMX 10 mail ; the site's\nmail A 10.30.200.1\nwww 300 IN CNAME node001\n_ldap._tcp SRV 0 5 389 master\nnote TXT \"one; two\"\n$GENERATE 1-2 gpu$ A 10.30.201.$\n"), RevInclude: new("1.200 PTR mail.cluster."),
 		},
-		&inventory.Network{ID: 11, Name: "ipmi", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.31.0.0/24"), NSHostname: "master", NSIP: ip("10.31.0.254")}},
+		&inventory.Network{ID: 11, Name: "ipmi", Prefix: prefix("10.31.0.0/24"), NSHostname: "master", NSIP: ip("10.31.0.254")},
 		&inventory.Group{ID: 40, Name: "compute", Domain: 10, Interfaces: []inventory.Interface{
 			{ID: 1, Name: inventory.BootIF, Network4: 10}, {ID: 2, Name: inventory.BMC, Network4: 11},
 		}},
-		&inventory.Switch{ID: 60, Name: "switch01", Network: 11, SwitchSettings: inventory.SwitchSettings{Addr: ip("10.31.0.101")}},
+		&inventory.Switch{ID: 60, Name: "switch01", Network: 11, Addr: ip("10.31.0.101")},
 		&inventory.OtherDev{ID: 70, Name: "pdu_1", Connected: map[inventory.ID]netip.Addr{10: ip("10.30.100.1"), 11: ip("10.31.0.102")}},
 	}
 	for i := range 3 {
@@ -59,8 +60,8 @@ func sixteen() *inventory.Inventory { return nodes(10) }
 // nodes returns n nodes in two networks.
 func nodes(n int) *inventory.Inventory {
 	objects := []any{
-		&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.50.0.0/16"), NSHostname: "master", NSIP: ip("10.50.255.254")}},
-		&inventory.Network{ID: 11, Name: "ipmi", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.51.0.0/16"), NSHostname: "master", NSIP: ip("10.51.255.254")}},
+		&inventory.Network{ID: 10, Name: "cluster", Prefix: prefix("10.50.0.0/16"), NSHostname: "master", NSIP: ip("10.50.255.254")},
+		&inventory.Network{ID: 11, Name: "ipmi", Prefix: prefix("10.51.0.0/16"), NSHostname: "master", NSIP: ip("10.51.255.254")},
 		&inventory.Group{ID: 40, Name: "compute", Interfaces: []inventory.Interface{
 			{ID: 1, Name: inventory.BootIF, Network4: 10}, {ID: 2, Name: inventory.BMC, Network4: 11},
 		}},
@@ -78,8 +79,8 @@ func nodes(n int) *inventory.Inventory {
 // interfaces has groups with several interfaces in one network (check 61). In one group, two names differ only in case.
 func interfaces() *inventory.Inventory {
 	return state(
-		&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/24"), NSHostname: "master", NSIP: ip("10.30.0.254")}},
-		&inventory.Network{ID: 11, Name: "data", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.31.0.0/24"), NSHostname: "master", NSIP: ip("10.31.0.254")}},
+		&inventory.Network{ID: 10, Name: "cluster", Prefix: prefix("10.30.0.0/24"), NSHostname: "master", NSIP: ip("10.30.0.254")},
+		&inventory.Network{ID: 11, Name: "data", Prefix: prefix("10.31.0.0/24"), NSHostname: "master", NSIP: ip("10.31.0.254")},
 		&inventory.Group{ID: 40, Name: "fast", Interfaces: []inventory.Interface{
 			{ID: 1, Name: inventory.BMC, Network4: 10}, {ID: 2, Name: inventory.BootIF, Network4: 10}, {ID: 3, Name: "ib0.8001", Network4: 11},
 		}},
@@ -95,10 +96,10 @@ func interfaces() *inventory.Inventory {
 // IPv4 and IPv6.
 func six() *inventory.Inventory {
 	return state(
-		&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/24"), NSHostname: "master", NSIP: ip("10.30.0.254")}},
-		&inventory.Network{ID: 11, Name: "six", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("2001:db8:5::/64"), NSHostname: "master", NSIP: ip("2001:db8:5:0:ffff:ffff:ffff:fffe")}},
-		&inventory.Network{ID: 12, Name: "small", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("2001:db8:1:2:3:4:5:0/112"), NSHostname: "master", NSIP: ip("2001:db8:1:2:3:4:5:fffe"), RevInclude: text("7.0.0 PTR extra.small.\n")}},
-		&inventory.Network{ID: 13, Name: "tiny", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("2001:db8:1:2:3:4:6:4/126"), NSHostname: "master", NSIP: ip("2001:db8:1:2:3:4:6:6")}},
+		&inventory.Network{ID: 10, Name: "cluster", Prefix: prefix("10.30.0.0/24"), NSHostname: "master", NSIP: ip("10.30.0.254")},
+		&inventory.Network{ID: 11, Name: "six", Prefix: prefix("2001:db8:5::/64"), NSHostname: "master", NSIP: ip("2001:db8:5:0:ffff:ffff:ffff:fffe")},
+		&inventory.Network{ID: 12, Name: "small", Prefix: prefix("2001:db8:1:2:3:4:5:0/112"), NSHostname: "master", NSIP: ip("2001:db8:1:2:3:4:5:fffe"), RevInclude: new("7.0.0 PTR extra.small.\n")},
+		&inventory.Network{ID: 13, Name: "tiny", Prefix: prefix("2001:db8:1:2:3:4:6:4/126"), NSHostname: "master", NSIP: ip("2001:db8:1:2:3:4:6:6")},
 		&inventory.Group{ID: 40, Name: "compute", Interfaces: []inventory.Interface{{ID: 1, Name: inventory.BootIF, Network4: 10, Network6: 11}, {ID: 2, Name: "eth1", Network6: 12}}},
 		&inventory.Node{ID: 51, Name: "node001", Group: 40, Interfaces: addresses{1: {V4: ip("10.30.0.1"), V6: ip("2001:db8:5::1")}, 2: {V6: ip("2001:db8:1:2:3:4:5:1")}}},
 	)
@@ -107,9 +108,9 @@ func six() *inventory.Inventory {
 // shared has networks that share a reverse zone, because their prefixes end within an octet.
 func shared() *inventory.Inventory {
 	return state(
-		&inventory.Network{ID: 10, Name: "b", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.50.32.0/19"), NSHostname: "nsb", NSIP: ip("10.50.63.254"), RevInclude: text("9.40 PTR x.b.\n")}},
-		&inventory.Network{ID: 11, Name: "a", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.50.0.0/19"), NSHostname: "nsa", NSIP: ip("10.50.31.254"), RevInclude: text("9.9 PTR x.a.\n1.32 PTR dev.b.\n2.32 PTR other.b.\n")}},
-		&inventory.Network{ID: 12, Name: "c", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.50.64.0/24"), NSHostname: "nsc", NSIP: ip("10.50.64.254")}},
+		&inventory.Network{ID: 10, Name: "b", Prefix: prefix("10.50.32.0/19"), NSHostname: "nsb", NSIP: ip("10.50.63.254"), RevInclude: new("9.40 PTR x.b.\n")},
+		&inventory.Network{ID: 11, Name: "a", Prefix: prefix("10.50.0.0/19"), NSHostname: "nsa", NSIP: ip("10.50.31.254"), RevInclude: new("9.9 PTR x.a.\n1.32 PTR dev.b.\n2.32 PTR other.b.\n")},
+		&inventory.Network{ID: 12, Name: "c", Prefix: prefix("10.50.64.0/24"), NSHostname: "nsc", NSIP: ip("10.50.64.254")},
 		&inventory.OtherDev{ID: 70, Name: "dev", Connected: map[inventory.ID]netip.Addr{10: ip("10.50.32.1")}},
 		&inventory.OtherDev{ID: 71, Name: "dev2", Connected: map[inventory.ID]netip.Addr{10: ip("10.50.32.2")}},
 	)
@@ -118,8 +119,8 @@ func shared() *inventory.Inventory {
 // short has networks with prefixes of less than an octet or nibble (bug 32).
 func short() *inventory.Inventory {
 	return state(
-		&inventory.Network{ID: 10, Name: "wide", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.0.0.0/7"), NSHostname: "master", NSIP: ip("11.255.255.254"), RevInclude: text("9.9.9 PTR x.wide.\n")}},
-		&inventory.Network{ID: 11, Name: "wide6", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("2000::/3"), NSHostname: "master", NSIP: ip("3fff:ffff:ffff:ffff:ffff:ffff:ffff:fffe")}},
+		&inventory.Network{ID: 10, Name: "wide", Prefix: prefix("10.0.0.0/7"), NSHostname: "master", NSIP: ip("11.255.255.254"), RevInclude: new("9.9.9 PTR x.wide.\n")},
+		&inventory.Network{ID: 11, Name: "wide6", Prefix: prefix("2000::/3"), NSHostname: "master", NSIP: ip("3fff:ffff:ffff:ffff:ffff:ffff:ffff:fffe")},
 		&inventory.OtherDev{ID: 70, Name: "dev", Connected: map[inventory.ID]netip.Addr{10: ip("10.0.0.1"), 11: ip("2000::1")}},
 	)
 }
@@ -128,16 +129,16 @@ func short() *inventory.Inventory {
 func odd() *inventory.Inventory {
 	return state(
 		&inventory.Head{ID: 31, Name: "h1.site", Address: ip("10.30.0.254"), Addresses: []netip.Prefix{prefix("10.30.0.254/24")}},
-		&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/24"), NSIP: ip("10.30.0.254")}},                  // the name server is a head
-		&inventory.Network{ID: 11, Name: "ipmi", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.31.0.0/24"), NSHostname: "a..b", NSIP: ip("10.31.0.254")}}, // no name
-		&inventory.Network{ID: 13, Name: "far", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.33.0.0/24"), NSHostname: "master", NSIP: ip("10.30.0.254")}},
-		&inventory.Network{ID: 14, Name: "Cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.34.0.0/24"), NSHostname: "master", NSIP: ip("10.34.0.254")}},
-		&inventory.Network{ID: 15, Name: "dot.", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.35.0.0/24"), NSHostname: "master", NSIP: ip("10.35.0.254")}},
-		&inventory.Network{ID: 16, Name: "rack1.cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.36.0.0/24"), NSHostname: "master", NSIP: ip("10.36.0.254")}},
+		&inventory.Network{ID: 10, Name: "cluster", Prefix: prefix("10.30.0.0/24"), NSIP: ip("10.30.0.254")},                  // the name server is a head
+		&inventory.Network{ID: 11, Name: "ipmi", Prefix: prefix("10.31.0.0/24"), NSHostname: "a..b", NSIP: ip("10.31.0.254")}, // no name
+		&inventory.Network{ID: 13, Name: "far", Prefix: prefix("10.33.0.0/24"), NSHostname: "master", NSIP: ip("10.30.0.254")},
+		&inventory.Network{ID: 14, Name: "Cluster", Prefix: prefix("10.34.0.0/24"), NSHostname: "master", NSIP: ip("10.34.0.254")},
+		&inventory.Network{ID: 15, Name: "dot.", Prefix: prefix("10.35.0.0/24"), NSHostname: "master", NSIP: ip("10.35.0.254")},
+		&inventory.Network{ID: 16, Name: "rack1.cluster", Prefix: prefix("10.36.0.0/24"), NSHostname: "master", NSIP: ip("10.36.0.254")},
 		&inventory.OtherDev{ID: 70, Name: "x..y", Connected: map[inventory.ID]netip.Addr{10: ip("10.30.0.1")}},
 		&inventory.OtherDev{ID: 71, Name: "twin", Connected: map[inventory.ID]netip.Addr{10: ip("10.30.0.2")}},
-		&inventory.Switch{ID: 60, Name: "Twin", Network: 10, SwitchSettings: inventory.SwitchSettings{Addr: ip("10.30.0.3")}},
-		&inventory.Switch{ID: 61, Name: "sw.rack1", Network: 10, SwitchSettings: inventory.SwitchSettings{Addr: ip("10.30.0.4")}},
+		&inventory.Switch{ID: 60, Name: "Twin", Network: 10, Addr: ip("10.30.0.3")},
+		&inventory.Switch{ID: 61, Name: "sw.rack1", Network: 10, Addr: ip("10.30.0.4")},
 	)
 }
 
@@ -166,7 +167,7 @@ func TestGolden(t *testing.T) {
 // A new network gets the head that took the command as its ns_hostname, and its last address as ns_ip.
 func TestNameOfAHeadLeadsToIt(t *testing.T) {
 	network := func(id inventory.ID, name, subnet, server, address string) *inventory.Network {
-		return &inventory.Network{ID: id, Name: name, NetworkSettings: inventory.NetworkSettings{Prefix: prefix(subnet), NSHostname: server, NSIP: ip(address)}}
+		return &inventory.Network{ID: id, Name: name, Prefix: prefix(subnet), NSHostname: server, NSIP: ip(address)}
 	}
 	inv := state(
 		&inventory.Head{ID: 1, Name: "h1.site", Address: ip("10.30.0.1"), Addresses: []netip.Prefix{prefix("10.30.0.1/24"), prefix("10.60.0.254/24")}},
@@ -197,7 +198,7 @@ func TestSerial(t *testing.T) {
 		want  uint32
 	}{{1, 1}, {7_000_000, 7_000_000}, {1<<32 + 5, 5}} {
 		tx := inventory.Empty().Begin()
-		tx.Put(&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/16"), NSHostname: "master", NSIP: ip("10.30.255.254")}})
+		tx.Put(&inventory.Network{ID: 10, Name: "cluster", Prefix: prefix("10.30.0.0/16"), NSHostname: "master", NSIP: ip("10.30.255.254")})
 		zones, _ := Zones(tx.Commit(test.index))
 		for _, z := range zones {
 			if soa := z.Records[0].(*miekg.SOA); soa.Serial != test.want {
@@ -210,10 +211,10 @@ func TestSerial(t *testing.T) {
 // If the name of an object ends with the name of the network, the domain is not added again.
 func TestNamesWithDomain(t *testing.T) {
 	zones, notices := Zones(state(
-		&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/24"), NSHostname: "master.cluster", NSIP: ip("10.30.0.254")}},
+		&inventory.Network{ID: 10, Name: "cluster", Prefix: prefix("10.30.0.0/24"), NSHostname: "master.cluster", NSIP: ip("10.30.0.254")},
 		&inventory.Group{ID: 40, Name: "compute", Interfaces: []inventory.Interface{{ID: 1, Name: inventory.BMC, Network4: 10}, {ID: 2, Name: inventory.BootIF, Network4: 10}}},
 		&inventory.Node{ID: 51, Name: "node001.cluster", Group: 40, Interfaces: addresses{1: {V4: ip("10.30.0.1")}, 2: {V4: ip("10.30.0.2")}}},
-		&inventory.Switch{ID: 60, Name: "sw1.cluster", Network: 10, SwitchSettings: inventory.SwitchSettings{Addr: ip("10.30.0.3")}},
+		&inventory.Switch{ID: 60, Name: "sw1.cluster", Network: 10, Addr: ip("10.30.0.3")},
 	))
 	got := map[string]string{}
 	for _, z := range zones {

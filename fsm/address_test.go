@@ -24,11 +24,11 @@ func TestAddressOwners(t *testing.T) {
 	for name, commands := range map[string][]inventory.Command{
 		"a node named twice":   {kit.ChangeNodes{Names: twice("node001"), Addresses: []kit.SetAddress{{Interface: "BOOTIF", Addr: addr("10.30.9.1"), Increment: true}}}},
 		"an interface twice":   {kit.ChangeNodes{Names: []string{"node001"}, Addresses: []kit.SetAddress{{Interface: "BOOTIF", Addr: addr("10.30.9.1")}, {Interface: "BOOTIF", Addr: addr("10.30.9.2")}}}},
-		"a switch named twice": {kit.ChangeSwitches{Names: twice("sw1"), Addr: ptr(addr("10.31.0.50")), Increment: true}},
+		"a switch named twice": {kit.ChangeSwitches{Names: twice("sw1"), Addr: new(addr("10.31.0.50")), Increment: true}},
 		"a device named twice": {kit.ChangeOtherDevs{Names: twice("pdu"), Network: "away", Addr: addr("10.40.0.50"), Increment: true}},
 		"a head at a name server": {
 			head("h1", "10.30.255.254/16", "10.31.0.254/24"),
-			kit.ChangeNetwork{Name: "ipmi", NSIP: ptr(addr("10.31.0.253"))},
+			kit.ChangeNetwork{Name: "ipmi", NSIP: new(addr("10.31.0.253"))},
 			head("h1", "10.30.255.254/16"),
 		},
 		"a head comes at a name server": {
@@ -38,25 +38,25 @@ func TestAddressOwners(t *testing.T) {
 		},
 		"a name server that leaves a head behind": {
 			head("h1", "10.30.255.254/16", "10.40.0.254/24"),
-			kit.ChangeNetwork{Name: "away", Prefix: ptr(prefix("10.41.0.0/24"))},
+			kit.ChangeNetwork{Name: "away", Prefix: new(prefix("10.41.0.0/24"))},
 		},
 		"a name server that comes to a head": {
 			head("h1", "10.30.255.254/16", "10.41.0.254/24"),
-			kit.ChangeNetwork{Name: "away", Prefix: ptr(prefix("10.41.0.0/24"))},
+			kit.ChangeNetwork{Name: "away", Prefix: new(prefix("10.41.0.0/24"))},
 		},
 		"a head's address out of the network": {
-			kit.ChangeNetwork{Name: "ipmi", NSIP: ptr(addr("10.30.255.254"))},
+			kit.ChangeNetwork{Name: "ipmi", NSIP: new(addr("10.30.255.254"))},
 			head("h1", "10.30.255.254/16"),
 		},
 		"a network grows": {
-			kit.ChangeNetwork{Name: "ipmi", Prefix: ptr(prefix("10.31.0.0/16"))},
+			kit.ChangeNetwork{Name: "ipmi", Prefix: new(prefix("10.31.0.0/16"))},
 			kit.AddSwitches{Names: []string{"a"}, Network: "ipmi", Addr: addr("10.31.0.255")},
 		},
 		"nodes change groups": {
 			kit.CloneGroup{Name: "compute", To: "other"},
 			kit.ChangeGroup{Name: "other", Interfaces: []inventory.InterfaceChange{{Interface: "BMC", Action: inventory.InterfaceDelete}}},
-			kit.ChangeNodes{Names: []string{"node001", "node002"}, Group: ptr("other")},
-			kit.ChangeNodes{Names: []string{"node002", "node001"}, Group: ptr("compute")},
+			kit.ChangeNodes{Names: []string{"node001", "node002"}, Group: new("other")},
+			kit.ChangeNodes{Names: []string{"node002", "node001"}, Group: new("compute")},
 		},
 		"released by force": {kit.ChangeNetwork{Name: "ipmi", Release: []netip.Addr{addr("10.31.0.2"), addr("10.31.0.1")}, Force: true}},
 	} {
@@ -77,7 +77,7 @@ func TestRemovedNameServer(t *testing.T) {
 	s.must(t,
 		inventory.CreateInvite{Invite: inventory.Invite{ID: "i", Hash: strings.Repeat("ab", 32), Created: epoch, Expires: epoch.Add(time.Hour)}},
 		inventory.AdmitHead{Invite: "i", Secret: strings.Repeat("ab", 32), Head: inventory.Head{Name: "h2", Key: "k", Address: addr("10.30.255.253")}},
-		kit.ChangeNetwork{Name: "cluster", NSIP: ptr(addr("10.30.255.253"))},
+		kit.ChangeNetwork{Name: "cluster", NSIP: new(addr("10.30.255.253"))},
 		inventory.RemoveHead{Name: "h2"},
 	)
 	if n, _ := s.View().Network("cluster"); n.NSIP != addr("10.30.255.254") {
@@ -89,10 +89,10 @@ func TestRemovedNameServer(t *testing.T) {
 // TestShrinkNetwork verifies that a network can shrink only if the name server is inside the new prefix.
 func TestShrinkNetwork(t *testing.T) {
 	s := fullSite(t)
-	if r := s.do(kit.ChangeNetwork{Name: "away", Prefix: ptr(prefix("10.40.0.0/28"))}); r.Error == nil {
+	if r := s.do(kit.ChangeNetwork{Name: "away", Prefix: new(prefix("10.40.0.0/28"))}); r.Error == nil {
 		t.Error("the name server is out of its network")
 	}
-	s.must(t, kit.ChangeNetwork{Name: "away", Prefix: ptr(prefix("10.40.0.0/28")), NSIP: ptr(addr("10.40.0.14"))})
+	s.must(t, kit.ChangeNetwork{Name: "away", Prefix: new(prefix("10.40.0.0/28")), NSIP: new(addr("10.40.0.14"))})
 	s.checkState(t)
 }
 
@@ -104,29 +104,29 @@ func TestAddressConflicts(t *testing.T) {
 	}{
 		"a range onto a head": {
 			[]inventory.Command{inventory.UpdateHead{Name: "h1", Address: addr("10.30.255.254"), Addresses: []netip.Prefix{prefix("10.30.255.254/16"), prefix("10.60.128.7/16")}}},
-			kit.ChangeNetwork{Name: "cluster", Prefix: ptr(prefix("10.60.0.0/16"))},
+			kit.ChangeNetwork{Name: "cluster", Prefix: new(prefix("10.60.0.0/16"))},
 			"head 'h1'",
 		},
 		"a node onto the front end": {
-			[]inventory.Command{kit.ChangeCluster{FrontendAddress: ptr(addr("10.60.0.1"))}},
-			kit.ChangeNetwork{Name: "cluster", Prefix: ptr(prefix("10.60.0.0/16"))},
+			[]inventory.Command{kit.ChangeCluster{FrontendAddress: new(addr("10.60.0.1"))}},
+			kit.ChangeNetwork{Name: "cluster", Prefix: new(prefix("10.60.0.0/16"))},
 			"frontend",
 		},
 		"a switch onto a head": {
 			[]inventory.Command{inventory.UpdateHead{Name: "h1", Address: addr("10.30.255.254"), Addresses: []netip.Prefix{prefix("10.60.0.100/16")}}},
-			kit.ChangeNetwork{Name: "ipmi", Prefix: ptr(prefix("10.60.0.0/24"))},
+			kit.ChangeNetwork{Name: "ipmi", Prefix: new(prefix("10.60.0.0/24"))},
 			"head 'h1'",
 		},
 		"a range onto the front end": {
-			[]inventory.Command{kit.ChangeCluster{FrontendAddress: ptr(addr("10.30.200.1"))}},
+			[]inventory.Command{kit.ChangeCluster{FrontendAddress: new(addr("10.30.200.1"))}},
 			kit.SetRange{Network: "cluster", Range: addrRange("10.30.200.0", "10.30.200.9")},
 			"frontend",
 		},
 		"the front end into a range": {
-			nil, kit.ChangeCluster{FrontendAddress: ptr(addr("10.30.128.1"))}, "DHCP range",
+			nil, kit.ChangeCluster{FrontendAddress: new(addr("10.30.128.1"))}, "DHCP range",
 		},
 		"the front end onto a node": {
-			nil, kit.ChangeCluster{FrontendAddress: ptr(addr("10.30.0.1"))}, "node 'node001'",
+			nil, kit.ChangeCluster{FrontendAddress: new(addr("10.30.0.1"))}, "node 'node001'",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -150,7 +150,7 @@ func TestCommentOfSwitchWithConflict(t *testing.T) {
 	s := fullSite(t)
 	s.must(t,
 		inventory.UpdateHead{Name: "h1", Address: addr("10.30.255.254"), Addresses: []netip.Prefix{prefix("10.31.0.100/24")}},
-		kit.ChangeSwitches{Names: []string{"sw1"}, Comment: ptr("x")},
+		kit.ChangeSwitches{Names: []string{"sw1"}, Comment: new("x")},
 	)
 }
 
@@ -162,7 +162,7 @@ func TestMoveNodesTogether(t *testing.T) {
 		kit.AddGroup{Name: "plain", OSImage: "compute", Network: "away"},
 		kit.AddGroup{Name: "mixed", OSImage: "compute", Network: "ipmi"},
 		kit.AddNodes{Group: "plain", Names: []string{"p1"}},
-		kit.ChangeNodes{Names: []string{"p1", "node001"}, Group: ptr("mixed")},
+		kit.ChangeNodes{Names: []string{"p1", "node001"}, Group: new("mixed")},
 	)
 	n, _ := s.View().Node("node001")
 	for _, a := range n.Interfaces {
@@ -180,8 +180,8 @@ func TestChangeGroupAndBack(t *testing.T) {
 	was, _ := s.View().Node("node001")
 	s.must(t,
 		kit.CloneGroup{Name: "compute", To: "other"},
-		kit.ChangeNodes{Names: []string{"node001"}, Group: ptr("other")},
-		kit.ChangeNodes{Names: []string{"node001"}, Group: ptr("compute")},
+		kit.ChangeNodes{Names: []string{"node001"}, Group: new("other")},
+		kit.ChangeNodes{Names: []string{"node001"}, Group: new("compute")},
 	)
 	is, _ := s.View().Node("node001")
 	if string(inventory.Record(was)) != string(inventory.Record(is)) {

@@ -14,8 +14,8 @@ func recordCards(tx *inventory.Tx, r inventory.CardRecord) {
 		return
 	}
 	s.Problems, s.Topics = slices.Clone(s.Problems), slices.Clone(s.Topics)
-	for i := len(s.Topics) - 1; i >= 0; i-- {
-		if s.Topics[i].Kind == problem.Card {
+	for i, v := range slices.Backward(s.Topics) {
+		if v.Kind == problem.Card {
 			s.Problems, s.Topics = slices.Delete(s.Problems, i, i+1), slices.Delete(s.Topics, i, i+1)
 		}
 	}

@@ -49,7 +49,7 @@ func TestMachinesMakeNoLogEntries(t *testing.T) {
 	for _, c := range []inventory.Command{
 		inventory.LeaseAddress{Network: "cluster", MAC: "52:54:00:00:00:77", TTL: time.Hour},
 		inventory.LeaseAddress{Network: "cluster", MAC: "52:54:00:00:00:78", TTL: time.Hour},
-		inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: inventory.Status{Stage: "install.success", Time: epoch, Head: "h1"}}}},
+		inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Stage: "install.success", Time: epoch, Head: "h1"}}},
 	} {
 		if r := s.do(c); r.Error != nil || r.Entry != 0 {
 			t.Errorf("%s: entry %d, %v", inventory.Verb(c), r.Entry, r.Error)

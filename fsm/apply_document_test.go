@@ -100,7 +100,8 @@ func fullSite(t *testing.T) *site {
 	return s
 }
 
-func ptr[T any](v T) *T { return &v }
+//go:fix inline
+func ptr[T any](v T) *T { return new(v) }
 
 func TestExportedDocumentChangesNothing(t *testing.T) {
 	for name, restoreSite := range map[string]func(*testing.T) *site{
@@ -114,7 +115,7 @@ func TestExportedDocumentChangesNothing(t *testing.T) {
 		},
 		"device at the front end": func(t *testing.T) *site {
 			s := basicSite(t)
-			s.must(t, kit.ChangeCluster{FrontendAddress: ptr(addr("10.31.0.9"))}, kit.AddOtherDevs{Names: []string{"balancer"}, Network: "ipmi", Addr: addr("10.31.0.9")})
+			s.must(t, kit.ChangeCluster{FrontendAddress: new(addr("10.31.0.9"))}, kit.AddOtherDevs{Names: []string{"balancer"}, Network: "ipmi", Addr: addr("10.31.0.9")})
 			return s
 		},
 	} {
@@ -146,7 +147,7 @@ func TestOldValuesStayEditable(t *testing.T) {
 	}
 	kit.Set(d.Nodes, "x..y", "comment", "still here")
 	entry := s.apply(t, d, false).Entry
-	s.must(t, inventory.UndoChange{Entry: entry}, kit.ChangeNodes{Names: []string{"x..y"}, Port: ptr("7")},
+	s.must(t, inventory.UndoChange{Entry: entry}, kit.ChangeNodes{Names: []string{"x..y"}, Port: new("7")},
 		inventory.Rename{Object: "node", Name: "x..y", NewName: "xy"})
 	other := kit.Document(`{"nodes": {"xy": {"mac": "01:54:00:00:00:03"}}}`)
 	if r := s.do(inventory.Apply{Document: other}); r.Error == nil || !strings.Contains(r.Error.Text, "address of a group") {
@@ -368,7 +369,7 @@ func TestPathsAreCleaned(t *testing.T) {
 	s.must(t,
 		kit.ChangeCluster{Path: ptr(typed), TorrentPidfile: ptr(typed), LwebPidfile: ptr(typed), NamedIncludeFile: ptr(typed), NamedZoneDir: ptr(typed)},
 		kit.AddOSImage{Name: "new", Path: typed},
-		kit.ChangeOSImage{Name: "compute", Path: ptr("/srv/./os//compute/")},
+		kit.ChangeOSImage{Name: "compute", Path: new("/srv/./os//compute/")},
 	)
 	for _, field := range []string{
 		"cluster.path", "cluster.torrent_pidfile", "cluster.lweb_pidfile", "cluster.named_include_file", "cluster.named_zone_dir", "osimages.new.path",

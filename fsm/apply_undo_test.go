@@ -19,7 +19,7 @@ func TestUndoRestoresDocument(t *testing.T) {
 	for name, c := range map[string]inventory.Command{
 		"a MAC address that was taken":          kit.ChangeNodes{Names: []string{"node002"}, MAC: &mac},
 		"a MAC address, from one before":        kit.ChangeNodes{Names: []string{"a"}, MAC: &mac},
-		"another network":                       kit.ChangeNetwork{Name: "ipmi", Prefix: ptr(prefix("10.50.0.0/16"))},
+		"another network":                       kit.ChangeNetwork{Name: "ipmi", Prefix: new(prefix("10.50.0.0/16"))},
 		"networks that move up":                 document(kit.Document(`{"networks": {"ipmi": {"network": "10.40.0.0/24"}, "away": {"network": "10.41.0.0/24"}}}`), ""),
 		"networks that move down":               document(kit.Document(`{"networks": {"away": {"network": "10.31.0.0/24"}, "ipmi": {"network": "10.25.0.0/24"}}}`), ""),
 		"nodes":                                 kit.AddNodes{Group: "compute", Names: []string{"x", "y"}},
@@ -29,7 +29,7 @@ func TestUndoRestoresDocument(t *testing.T) {
 		"a released reservation":                kit.ChangeNetwork{Name: "cluster", Release: []netip.Addr{addr("10.30.7.7")}},
 		"an address taken by force":             kit.ChangeNetwork{Name: "ipmi", Release: []netip.Addr{addr("10.31.0.1")}, Force: true},
 		"no range":                              kit.SetRange{Network: "cluster"},
-		"switches that went to another network": kit.ChangeSwitches{Names: []string{"sw1", "sw2"}, Network: ptr("away")},
+		"switches that went to another network": kit.ChangeSwitches{Names: []string{"sw1", "sw2"}, Network: new("away")},
 		"an empty document, pruning":            document(kit.Document("{}"), inventory.ModePrune),
 		"a network that got another name":       nil, // created from the document below
 	} {
@@ -92,8 +92,8 @@ func TestUndoIsRefused(t *testing.T) {
 		want  string
 	}{
 		"changed since": {
-			kit.ChangeNodes{Names: []string{"node001"}, Comment: ptr("x")},
-			[]inventory.Command{kit.ChangeNodes{Names: []string{"node001"}, Comment: ptr("y")}},
+			kit.ChangeNodes{Names: []string{"node001"}, Comment: new("x")},
+			[]inventory.Command{kit.ChangeNodes{Names: []string{"node001"}, Comment: new("y")}},
 			"node 'node001' was changed since by entry",
 		},
 		"address taken": {
@@ -112,13 +112,13 @@ func TestUndoIsRefused(t *testing.T) {
 			"is the MAC address of node 'node002' now",
 		},
 		"path taken": {
-			kit.ChangeOSImage{Name: "compute", Path: ptr("/images/new")},
+			kit.ChangeOSImage{Name: "compute", Path: new("/images/new")},
 			[]inventory.Command{kit.AddOSImage{Name: "second", Path: "/images/compute"}},
 			"Path belongs to osimage 'second'",
 		},
 		"in use": {
 			kit.AddBMCSetup{Name: "second"},
-			[]inventory.Command{kit.ChangeGroup{Name: "compute", BMCSetup: ptr("second")}},
+			[]inventory.Command{kit.ChangeGroup{Name: "compute", BMCSetup: new("second")}},
 			"would have a bmcsetup that does not exist",
 		},
 		"a group with a later node": {
@@ -137,7 +137,7 @@ func TestUndoIsRefused(t *testing.T) {
 			"node 'node001' would have a switch that does not exist",
 		},
 		"a prefix with a later address": {
-			kit.ChangeNetwork{Name: "away", Prefix: ptr(prefix("10.41.0.0/24"))},
+			kit.ChangeNetwork{Name: "away", Prefix: new(prefix("10.41.0.0/24"))},
 			[]inventory.Command{applying(`{"otherdevs": {"x": {"connected": {"away": "10.41.0.77"}}}}`)},
 			"10.41.0.77 of 'x' would be in no network",
 		},
@@ -160,12 +160,12 @@ func TestUndoIsRefused(t *testing.T) {
 			"was changed since",
 		},
 		"a network that overlaps": {
-			kit.ChangeNetwork{Name: "away", Prefix: ptr(prefix("10.41.0.0/24"))},
+			kit.ChangeNetwork{Name: "away", Prefix: new(prefix("10.41.0.0/24"))},
 			[]inventory.Command{kit.AddNetwork{Name: "second", Prefix: prefix("10.40.0.0/25")}},
 			"overlaps",
 		},
 		"the front end in a range": {
-			kit.ChangeCluster{FrontendAddress: ptr(addr("10.30.255.254"))},
+			kit.ChangeCluster{FrontendAddress: new(addr("10.30.255.254"))},
 			[]inventory.Command{kit.SetRange{Network: "cluster", Range: addrRange("10.30.200.0", "10.30.200.9")}},
 			"lie in the DHCP range",
 		},
@@ -174,7 +174,7 @@ func TestUndoIsRefused(t *testing.T) {
 			s := fullSite(t)
 			s.must(t, applying(`{"otherdevs": {"y": {"mac": "52:54:00:00:07:07"}}}`))
 			if name == "the front end in a range" {
-				s.must(t, kit.ChangeCluster{FrontendAddress: ptr(addr("10.30.200.5"))})
+				s.must(t, kit.ChangeCluster{FrontendAddress: new(addr("10.30.200.5"))})
 			}
 			r := s.do(tc.do)
 			if r.Error != nil {

@@ -49,7 +49,7 @@ func TestHeadSettings(t *testing.T) {
 	if !h2.Drained || h2.Weight != 3 {
 		t.Errorf("h2 is %+v", h2)
 	}
-	s.must(t, inventory.UpdateHead{Name: "h2", Address: h2.Address, Version: "9"}, inventory.ChangeHead{Name: "h2", Weight: ptr(5)})
+	s.must(t, inventory.UpdateHead{Name: "h2", Address: h2.Address, Version: "9"}, inventory.ChangeHead{Name: "h2", Weight: new(5)})
 	if h, _ := s.View().Head("h2"); !h.Drained || h.Weight != 5 || h.Version != "9" {
 		t.Errorf("h2 is %+v", h)
 	}
@@ -57,7 +57,7 @@ func TestHeadSettings(t *testing.T) {
 	if sw1.Duty != (inventory.Duty{Holder: h2.ID, Epoch: 1}) {
 		t.Errorf("sw1 is polled by %+v", sw1.Duty)
 	}
-	r := s.do(kit.ChangeSwitches{Names: []string{"sw1"}, Comment: ptr("x")})
+	r := s.do(kit.ChangeSwitches{Names: []string{"sw1"}, Comment: new("x")})
 	s.apply(t, inventory.DocumentOf(s.View()), true)
 	s.must(t, inventory.UndoChange{Entry: r.Entry})
 	if sw, _ := s.View().Switch("sw1"); sw.Duty != sw1.Duty {
@@ -74,8 +74,8 @@ func TestHeadSettings(t *testing.T) {
 		t.Errorf("without h2, sw1 is polled by %+v", sw.Duty)
 	}
 	for _, c := range []inventory.Command{
-		inventory.ChangeHead{Name: "h1", Weight: ptr(0)},
-		inventory.ChangeHead{Name: "h1", Weight: ptr(101)},
+		inventory.ChangeHead{Name: "h1", Weight: new(0)},
+		inventory.ChangeHead{Name: "h1", Weight: new(101)},
 		inventory.Advance{Elapsed: -1},
 		inventory.Advance{Elapsed: inventory.MaxAdvance + 1},
 		inventory.ChangeHead{Name: "h9"},

@@ -130,7 +130,7 @@ func (g generator) addrOf(node, iface string) netip.Addr {
 
 // text returns nil, an empty string or a text.
 func (g generator) text() *string {
-	return pick(g, []*string{nil, nil, ptr(""), ptr("x"), ptr("two\nlines\n")})
+	return pick(g, []*string{nil, nil, new(""), new("x"), new("two\nlines\n")})
 }
 
 func (g generator) addr() netip.Addr {
@@ -180,11 +180,11 @@ func (g generator) changeNetwork() inventory.Command {
 	c := kit.ChangeNetwork{Name: g.netName(), Comment: g.text(), Include: g.text()}
 	switch g.between(0, 6) {
 	case 0:
-		c.Prefix = ptr(g.prefix())
+		c.Prefix = new(g.prefix())
 	case 1:
-		c.NSIP = ptr(g.addrIn(c.Name))
+		c.NSIP = new(g.addrIn(c.Name))
 	case 2:
-		c.Prefix, c.NSIP = ptr(g.prefix()), ptr(g.addr())
+		c.Prefix, c.NSIP = new(g.prefix()), new(g.addr())
 	case 3:
 		c.Reserve = []netip.Addr{g.addrIn(c.Name)}
 	case 4:
@@ -201,7 +201,7 @@ func (g generator) osimage() inventory.Command {
 	name, path := g.imageName(), g.one("/i", "/j", "/k")
 	switch g.between(0, 2) {
 	case 0:
-		return kit.ChangeOSImage{Name: name, Path: &path, KernOpts: g.optional("quiet"), KeepIdentity: ptr(g.yes()), Comment: g.text()}
+		return kit.ChangeOSImage{Name: name, Path: &path, KernOpts: g.optional("quiet"), KeepIdentity: new(g.yes()), Comment: g.text()}
 	case 1:
 		return kit.AddOSImage{Name: name, Path: path, KernVer: "6"}
 	}
@@ -210,7 +210,7 @@ func (g generator) osimage() inventory.Command {
 
 // optional returns the text or nil.
 func (g generator) optional(s string) *string {
-	return pick(g, []*string{nil, ptr(s)})
+	return pick(g, []*string{nil, new(s)})
 }
 
 func (g generator) version() inventory.Command {
@@ -219,7 +219,7 @@ func (g generator) version() inventory.Command {
 	case 0:
 		return inventory.DeleteVersion{Version: id}
 	case 2:
-		return inventory.PromoteVersion{OSImage: g.imageName(), Promotion: inventory.Promotion{Version: id}}
+		return inventory.PromoteVersion{OSImage: g.imageName(), Version: id}
 	case 1:
 		return inventory.RecordHolder{Version: id, Head: g.one("h1", "h2"), Held: g.yes()}
 	}
@@ -236,7 +236,7 @@ func (g generator) bmcsetup() inventory.Command {
 	if g.yes() {
 		return kit.AddBMCSetup{Name: name, User: g.text()}
 	}
-	return kit.ChangeBMCSetup{Name: name, Password: g.text(), UserID: ptr(g.between(0, 5)), Comment: g.text()}
+	return kit.ChangeBMCSetup{Name: name, Password: g.text(), UserID: new(g.between(0, 5)), Comment: g.text()}
 }
 
 func (g generator) group() inventory.Command {
@@ -260,13 +260,13 @@ func (g generator) changeGroup() inventory.Command {
 	}
 	switch g.between(0, 6) {
 	case 0:
-		c.OSImage = ptr(g.imageName())
+		c.OSImage = new(g.imageName())
 	case 1:
-		c.BMCSetup = ptr(g.one("", "x", "y"))
+		c.BMCSetup = new(g.one("", "x", "y"))
 	case 2:
-		c.Domain = ptr(g.one("", "a", "b"))
+		c.Domain = new(g.one("", "a", "b"))
 	case 3:
-		c.TorrentIF = ptr(g.one("", "BOOTIF", "eth0"))
+		c.TorrentIF = new(g.one("", "BOOTIF", "eth0"))
 	}
 	return c
 }
@@ -293,18 +293,18 @@ func (g generator) changeNodes() inventory.Command {
 	c := kit.ChangeNodes{Names: g.nodeNames(), Comment: g.text(), Port: g.text()}
 	switch g.between(0, 5) {
 	case 0:
-		c.Group = ptr(g.groupName())
+		c.Group = new(g.groupName())
 	case 1:
 		iface := g.iface()
 		c.Addresses = []kit.SetAddress{{Interface: iface, Addr: g.addrOf(c.Names[0], iface), Increment: g.yes()}}
 	case 2:
-		c.Names, c.MAC = c.Names[:1], ptr(g.mac())
+		c.Names, c.MAC = c.Names[:1], new(g.mac())
 	case 3:
-		c.Switch = ptr(g.one("", g.switchName()))
+		c.Switch = new(g.one("", g.switchName()))
 	case 4:
 		c.Tag, c.Untag = g.names("new", "gpu"), g.names("gpu", "old")
 	default:
-		c.LocalBoot, c.Service = ptr(g.yes()), ptr(g.yes())
+		c.LocalBoot, c.Service = new(g.yes()), new(g.yes())
 	}
 	return c
 }
@@ -321,7 +321,7 @@ func (g generator) switches() inventory.Command {
 	network := g.netName()
 	c := kit.ChangeSwitches{Names: names, Network: g.optional(network), RW: g.text(), Comment: g.text()}
 	if g.yes() {
-		c.Addr, c.Increment = ptr(g.addrIn(network)), true
+		c.Addr, c.Increment = new(g.addrIn(network)), true
 	}
 	return c
 }
@@ -405,7 +405,7 @@ func (g generator) head() inventory.Command {
 		return inventory.AssignDuties{DHCP: map[string]string{g.netName(): g.one("", "h1", "h2"), g.netName(): "h1"}}
 	case 5:
 		return inventory.RecordStatus{
-			Statuses: []inventory.NodeStatus{{Name: g.nodeNames()[0], Status: inventory.Status{Stage: "install.success", Time: epoch, Head: "h1"}}},
+			Statuses: []inventory.NodeStatus{{Name: g.nodeNames()[0], Stage: "install.success", Time: epoch, Head: "h1"}},
 			Hardware: []inventory.HardwareRecord{{Node: inventory.ID(g.between(1, 40)), Since: epoch}},
 		}
 	case 6:
@@ -444,9 +444,9 @@ func (g generator) cluster() inventory.Command {
 	case 1:
 		return g.setUp()
 	case 2, 3:
-		return kit.ChangeCluster{FrontendAddress: ptr(g.addr())}
+		return kit.ChangeCluster{FrontendAddress: new(g.addr())}
 	}
-	return kit.ChangeCluster{Comment: g.text(), NodePrefix: g.optional("n"), TrackerInterval: ptr(g.between(1, 9)), NamedZoneDir: g.text()}
+	return kit.ChangeCluster{Comment: g.text(), NodePrefix: g.optional("n"), TrackerInterval: new(g.between(1, 9)), NamedZoneDir: g.text()}
 }
 
 // setUp returns the command with the fields that "luna cluster init" always sets.

@@ -158,14 +158,14 @@ func TestLosses(t *testing.T) {
 			"2 nodes get another address: node[001-002] (node001 gets 10.40.0.1 instead of 10.31.0.1)", "changed group compute, 2 nodes: node[001-002]",
 		},
 		"another prefix": {
-			kit.ChangeNetwork{Name: "ipmi", Prefix: ptr(prefix("10.50.0.0/24"))},
+			kit.ChangeNetwork{Name: "ipmi", Prefix: new(prefix("10.50.0.0/24"))},
 			"settings move with network 'ipmi': ns_ip 10.31.0.254 becomes 10.50.0.254\n" +
 				"2 nodes get another address: node[001-002] (node001 gets 10.50.0.1 instead of 10.31.0.1)\notherdev pdu gets the address 10.50.0.200 instead of 10.31.0.200\n" +
 				"2 switches get another address: sw[1-2] (sw1 gets 10.50.0.100 instead of 10.31.0.100)",
 			"changed network ipmi, 2 switches: sw[1-2], otherdev pdu, 2 nodes: node[001-002]",
 		},
 		"another group": {
-			kit.ChangeNodes{Names: []string{"node001"}, Group: ptr("bare")},
+			kit.ChangeNodes{Names: []string{"node001"}, Group: new("bare")},
 			"node node001 loses its address 10.31.0.1 in network 'ipmi'\nnode node001 loses its address fd00:1::1 in network 'six'", "changed node node001",
 		},
 	} {

@@ -49,7 +49,7 @@ func (s *site) doAs(request string, c inventory.Command) inventory.Result {
 	if err != nil {
 		return inventory.Result{Error: inventory.AsError(err)}
 	}
-	b, err := inventory.Envelope{Request: request, At: s.clock(), Asker: inventory.Asker{By: "test"}, Command: c}.Encode()
+	b, err := inventory.Envelope{Request: request, At: s.clock(), By: "test", Command: c}.Encode()
 	if err != nil {
 		panic(err)
 	}
@@ -260,7 +260,7 @@ func TestFewerHoldersSuffice(t *testing.T) {
 	}{
 		{"the other head is removed", 1, inventory.RemoveHead{Name: "h2"}},
 		{"all others are lost", 2, inventory.AdoptCluster{Head: inventory.Head{Name: "h1", Address: netip.MustParseAddr("10.30.255.254")}}},
-		{"one copy is asked for", 2, kit.ChangeCluster{Replicas: ptr(1)}},
+		{"one copy is asked for", 2, kit.ChangeCluster{Replicas: new(1)}},
 	} {
 		s := basicSite(t)
 		for i := range tc.heads {
@@ -329,7 +329,7 @@ func completeSite(t *testing.T) *site {
 		inventory.AssignDuties{DHCP: map[string]string{"cluster": "h2"}},
 		g.publish("0000000000000001", "compute", epoch),
 		inventory.RecordHolder{Version: "0000000000000001", Head: "h2", Held: true},
-		inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: inventory.Status{Stage: "install.success", Time: epoch, Head: "h1", Run: "r", Number: 9}}}},
+		inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Stage: "install.success", Time: epoch, Head: "h1", Run: "r", Number: 9}}},
 		inventory.RecordBMCs{Logins: map[string]inventory.BMCLogin{"node001": {User: "ladmin", Password: "secret"}}},
 		inventory.AcceptCertificates{Certificates: map[string]string{"node001": strings.Repeat("c", 64)}},
 		inventory.LeaseAddress{Network: "cluster", MAC: "52:54:00:00:00:77", TTL: time.Hour},
@@ -339,11 +339,11 @@ func completeSite(t *testing.T) *site {
 		kit.ChangeNodes{Names: []string{"node002"}, MAC: ptr(inventory.MAC("52:54:00:00:00:03"))},
 		kit.AddOSImage{Name: "gone", Path: "/images/gone", KernVer: "6.1"}, g.publish("0000000000000002", "gone", epoch), kit.Delete("osimage", "gone"),
 		inventory.AssignDuties{Polls: map[string]string{"sw1": "h2", "sw2": "h1"}},
-		inventory.ChangeHead{Name: "h2", Drained: ptr(true), Weight: ptr(3)},
+		inventory.ChangeHead{Name: "h2", Drained: new(true), Weight: new(3)},
 		inventory.Advance{Elapsed: 30 * time.Second, Applied: 3, Held: true},
 	)
 	s.must(t, inventory.Apply{Document: kit.Document(`{"netboots": {"tool": {"script": "#!ipxe"}}}`)},
-		inventory.RecordUpload{UploadFacts: inventory.UploadFacts{SHA256: strings.Repeat("a", 64), Size: 1}, Head: "h1", Held: true})
+		inventory.RecordUpload{SHA256: strings.Repeat("a", 64), Size: 1, Head: "h1", Held: true})
 	canary, _ := s.View().Node("node001")
 	failure := inventory.Failure{System: inventory.System{Version: "0000000000000001", Settings: "s"}, Reason: "no SSH", At: epoch}
 	trial := inventory.Trial{Settings: "s", Canaries: []inventory.Canary{{Node: canary.ID, Name: canary.Name, Rollout: "r", Failure: failure}}}
@@ -354,7 +354,7 @@ func completeSite(t *testing.T) *site {
 		Proofs:   []inventory.Proof{{Version: failure.System.Version, Trials: []inventory.Trial{trial}}},
 		Attempts: []inventory.Attempt{{Node: canary.ID, System: failure.System, SSH: true, Failure: failure}},
 	})
-	r := s.doAs("request", kit.ChangeNodes{Names: []string{"node002"}, Comment: ptr("a mistake")})
+	r := s.doAs("request", kit.ChangeNodes{Names: []string{"node002"}, Comment: new("a mistake")})
 	s.must(t, inventory.UndoChange{Entry: r.Entry})
 	s.checkState(t)
 	return s

@@ -37,11 +37,11 @@ func (a *storyActor) netbootCommands() map[string][]inventory.Command {
 		return []inventory.Command{inventory.Apply{Document: kit.Document(document)}}
 	}
 	facts := inventory.UploadFacts{SHA256: strings.Repeat("a", 64), Size: 1, EFI: "x86_64", Signed: true, Linux: true}
-	start := inventory.StartNetboot{MAC: "52:54:00:00:00:01", NetbootStart: inventory.NetbootStart{Ticket: 7}}
+	start := inventory.StartNetboot{MAC: "52:54:00:00:00:01", Ticket: 7}
 	if entry, ok := a.site.View().Netboot("tool"); ok {
 		start.Entry = entry.ID
 	}
-	installer := &inventory.Netboot{Name: "tool", NetbootSettings: inventory.NetbootSettings{After: new("disk")}}
+	installer := &inventory.Netboot{Name: "tool", After: new("disk")}
 	started := inventory.Status{Stage: inventory.StageRequest, Time: a.now, Message: history.NetbootMessage(installer)}
 	const tool = `{"netboots": {"tool": {"efi": "FILE", "kernel": "FILE", "initrd": "FILE", "files": "FILE", "kernopts": "a", "script": "#!ipxe", "comment": "c"}}}`
 	return map[string][]inventory.Command{
@@ -88,14 +88,14 @@ func (g generator) netboot() inventory.Command {
 	case 1:
 		for n := range g.inv.Nodes() {
 			if entry, ok := g.inv.NextNetboot(n); ok {
-				return inventory.StartNetboot{MAC: n.MAC, NetbootStart: inventory.NetbootStart{Entry: entry.ID}}
+				return inventory.StartNetboot{MAC: n.MAC, Entry: entry.ID}
 			}
 		}
 	case 2:
 		d.Groups[g.groupName()] = fields[inventory.GroupSpec](g, "netboot", name)
 		d.Nodes[g.nodeName()] = fields[inventory.NodeSpec](g, "netboot", name)
 	case 3:
-		return inventory.RecordUpload{UploadFacts: inventory.UploadFacts{SHA256: name}, Head: "h1", Held: g.yes()}
+		return inventory.RecordUpload{SHA256: name, Head: "h1", Held: g.yes()}
 	}
 	d.Netboots[name] = fields[inventory.NetbootSettings](g, "script", "#!ipxe", "after", g.one("osimage", "disk"))
 	return inventory.Apply{Document: d, Mode: pick(g, []inventory.Mode{"", "", "", inventory.ModeAbsent})}

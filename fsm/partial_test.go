@@ -100,7 +100,7 @@ func TestTooManyNodes(t *testing.T) {
 	if want := fmt.Sprintf("90000 addresses are needed and %d are free", left); r.Error == nil || !strings.Contains(r.Error.Text, want) {
 		t.Errorf("%v, want %s", r.Error, want)
 	}
-	r = s.do(kit.ChangeNodes{Names: nodeNames(1, free), Group: ptr("compute")})
+	r = s.do(kit.ChangeNodes{Names: nodeNames(1, free), Group: new("compute")})
 	if r.Error == nil || !strings.Contains(r.Error.Text, "251 addresses are needed") {
 		t.Errorf("a change of the group: %v", r.Error)
 	}

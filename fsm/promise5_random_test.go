@@ -181,13 +181,13 @@ func (m *mesh) change() inventory.Command {
 	case 2, 3, 4:
 		return kit.AddNodes{Group: g.one("g", "g", "h"), Names: []string{name}, MAC: mac}
 	case 5, 6:
-		return kit.ChangeNodes{Names: []string{name}, MAC: ptr(pick(g, append(meshMachines, "")))}
+		return kit.ChangeNodes{Names: []string{name}, MAC: new(pick(g, append(meshMachines, "")))}
 	case 7, 8:
 		return kit.ChangeNodes{Names: []string{name}, Addresses: []kit.SetAddress{{Interface: "BOOTIF", Addr: a}}}
 	case 9:
-		return kit.ChangeNodes{Names: []string{name}, Group: ptr(g.one("g", "h"))}
+		return kit.ChangeNodes{Names: []string{name}, Group: new(g.one("g", "h"))}
 	case 10:
-		return kit.ChangeNetwork{Name: g.one("a", "a", "b"), Prefix: ptr(prefix(g.one("10.1.0.0/28", "10.1.0.16/28", "10.2.0.0/28")))}
+		return kit.ChangeNetwork{Name: g.one("a", "a", "b"), Prefix: new(prefix(g.one("10.1.0.0/28", "10.1.0.16/28", "10.2.0.0/28")))}
 	case 11:
 		pools := []inventory.AddrRange{{}, addrRange("10.1.0.8", "10.1.0.9"), addrRange("10.1.0.1", "10.1.0.3"), addrRange("10.1.0.9", "10.1.0.10")}
 		return kit.SetRange{Network: "a", Range: pick(g, pools)}

@@ -84,8 +84,8 @@ func TestPromise5RetiredAddress(t *testing.T) {
 		"change the address":               {nil, is(bootif("node001", "10.30.0.9"))},
 		"swap the addresses of two nodes":  {nil, is(kit.ChangeNodes{Names: []string{"node002", "node001"}, Addresses: []kit.SetAddress{{Interface: "BOOTIF", Addr: address1, Increment: true}}})},
 		"release the address by force":     {nil, is(kit.ChangeNetwork{Name: "cluster", Release: []netip.Addr{address1}, Force: true})},
-		"change the group":                 {[]inventory.Command{kit.AddGroup{Name: "g", OSImage: "compute", Network: "away"}}, is(kit.ChangeNodes{Names: []string{"node001"}, Group: ptr("g")})},
-		"change the prefix of the network": {nil, is(kit.ChangeNetwork{Name: "cluster", Prefix: ptr(prefix("10.60.0.0/16"))})},
+		"change the group":                 {[]inventory.Command{kit.AddGroup{Name: "g", OSImage: "compute", Network: "away"}}, is(kit.ChangeNodes{Names: []string{"node001"}, Group: new("g")})},
+		"change the prefix of the network": {nil, is(kit.ChangeNetwork{Name: "cluster", Prefix: new(prefix("10.60.0.0/16"))})},
 		"delete the interface":             {nil, is(kit.ChangeGroup{Name: "compute", Interfaces: []inventory.InterfaceChange{{Interface: "BOOTIF", Action: inventory.InterfaceDelete}}})},
 		"delete the interface's network":   {nil, is(kit.ChangeGroup{Name: "compute", Interfaces: []inventory.InterfaceChange{{Interface: "BOOTIF", Action: inventory.InterfaceDelNet, Network: "cluster"}}})},
 		"change the interface's network": {nil, is(kit.ChangeGroup{Name: "compute", Interfaces: []inventory.InterfaceChange{
@@ -112,13 +112,13 @@ func TestPromise5RetiredAddress(t *testing.T) {
 		"undo of a new node with the MAC address": {[]inventory.Command{kit.Delete("node", "node001")}, undo(kit.AddNodes{Group: "compute", Names: []string{"x"}, MAC: machine1})},
 		"undo of a new MAC address":               {[]inventory.Command{mac("node001", "")}, undo(mac("node001", string(machine1)))},
 		"undo of a new address":                   {[]inventory.Command{bootif("node001", "10.30.0.9")}, undo(bootif("node001", "10.30.0.1"))},
-		"undo of a new prefix":                    {[]inventory.Command{kit.ChangeNetwork{Name: "cluster", Prefix: ptr(prefix("10.60.0.0/16"))}}, undo(kit.ChangeNetwork{Name: "cluster", Prefix: ptr(prefix("10.30.0.0/16"))})},
+		"undo of a new prefix":                    {[]inventory.Command{kit.ChangeNetwork{Name: "cluster", Prefix: new(prefix("10.60.0.0/16"))}}, undo(kit.ChangeNetwork{Name: "cluster", Prefix: new(prefix("10.30.0.0/16"))})},
 		"undo of the undo of a deletion": {nil, func(s *site) inventory.Command {
 			r := s.do(kit.Delete("node", "node001"))
 			return inventory.UndoChange{Entry: s.do(inventory.UndoChange{Entry: r.Entry}).Entry}
 		}},
-		"change the group and delete the MAC address": {[]inventory.Command{kit.CloneGroup{Name: "compute", To: "g"}}, is(kit.ChangeNodes{Names: []string{"node001"}, Group: ptr("g"), MAC: ptr(inventory.MAC(""))})},
-		"change both addresses":                       {nil, is(kit.ChangeNodes{Names: []string{"node001"}, MAC: ptr(machine2), Addresses: []kit.SetAddress{{Interface: "BOOTIF", Addr: addr("10.30.0.9")}}})},
+		"change the group and delete the MAC address": {[]inventory.Command{kit.CloneGroup{Name: "compute", To: "g"}}, is(kit.ChangeNodes{Names: []string{"node001"}, Group: new("g"), MAC: ptr(inventory.MAC(""))})},
+		"change both addresses":                       {nil, is(kit.ChangeNodes{Names: []string{"node001"}, MAC: new(machine2), Addresses: []kit.SetAddress{{Interface: "BOOTIF", Addr: addr("10.30.0.9")}}})},
 		"document that swaps two addresses":           {nil, document(swapAddresses)},
 		"document that swaps two MAC addresses":       {[]inventory.Command{mac("node002", string(machine2))}, document(swapMACs)},
 		"document without nodes":                      {nil, document(func(d *inventory.Document) { clear(d.Nodes) })},
@@ -178,11 +178,11 @@ func swapMACs(d *inventory.Document) {
 func TestPromise5KeptAddress(t *testing.T) {
 	for name, commands := range map[string][]inventory.Command{
 		"rename the node":                   {inventory.Rename{Object: "node", Name: "node001", NewName: "x"}},
-		"group with the same interfaces":    {kit.CloneGroup{Name: "compute", To: "g"}, kit.ChangeNodes{Names: []string{"node001"}, Group: ptr("g")}},
+		"group with the same interfaces":    {kit.CloneGroup{Name: "compute", To: "g"}, kit.ChangeNodes{Names: []string{"node001"}, Group: new("g")}},
 		"MAC address for a second node":     {mac("node002", string(machine2))},
 		"delete a node without MAC address": {kit.Delete("node", "node002")},
 		"change the range":                  {makedhcp("cluster", "10.30.129.0", "10.30.130.254")},
-		"change fields without addresses":   {kit.ChangeNodes{Names: []string{"node001"}, Comment: ptr("x"), Service: ptr(true), Tag: []string{"y"}}},
+		"change fields without addresses":   {kit.ChangeNodes{Names: []string{"node001"}, Comment: new("x"), Service: new(true), Tag: []string{"y"}}},
 		"set the same MAC address":          {mac("node001", string(machine1))},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -295,7 +295,7 @@ func TestPromise5LowestFreeAddress(t *testing.T) {
 	add("10.30.0.2")
 	add("10.30.0.6")
 
-	s.must(t, kit.ChangeNodes{Names: []string{"x" + fmt.Sprint(s.index-2)}, Comment: ptr("")}, mac("x"+fmt.Sprint(s.index-1), string(machine2)))
+	s.must(t, kit.ChangeNodes{Names: []string{"x" + fmt.Sprint(s.index-2)}, Comment: new("")}, mac("x"+fmt.Sprint(s.index-1), string(machine2)))
 	n, _ := s.View().NodeByMAC(machine2)
 	was := bootAddress(s.View(), n.Name)
 	s.must(t, kit.Delete("node", n.Name))
@@ -337,9 +337,9 @@ func TestPromise5DroppedLease(t *testing.T) {
 		"another range": {func(*site) inventory.Command { return makedhcp("cluster", "10.30.129.0", "10.30.130.254") }, nil},
 		"the network moves": {
 			func(*site) inventory.Command {
-				return kit.ChangeNetwork{Name: "cluster", Prefix: ptr(prefix("10.60.0.0/16"))}
+				return kit.ChangeNetwork{Name: "cluster", Prefix: new(prefix("10.60.0.0/16"))}
 			},
-			[]inventory.Command{kit.ChangeNetwork{Name: "cluster", Prefix: ptr(prefix("10.30.0.0/16"))}},
+			[]inventory.Command{kit.ChangeNetwork{Name: "cluster", Prefix: new(prefix("10.30.0.0/16"))}},
 		},
 		"a document": {func(s *site) inventory.Command {
 			return inventory.Apply{Document: kit.Document(`{"networks": {"cluster": {"dhcp_range": null}}}`)}

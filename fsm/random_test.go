@@ -363,7 +363,7 @@ func (r *run) mesh() inventory.Command {
 	g := generator{r.t, r.View()}
 	switch g.between(0, 9) {
 	case 0:
-		return inventory.ChangeHead{Name: g.one("h1", "h2"), Drained: ptr(g.yes()), Weight: ptr(g.between(0, 3))}
+		return inventory.ChangeHead{Name: g.one("h1", "h2"), Drained: new(g.yes()), Weight: new(g.between(0, 3))}
 	case 1:
 		return inventory.AdoptCluster{Head: inventory.Head{Name: g.one("h1", "h2"), Key: "k", Address: addr("10.30.255.254")}, Forget: g.yes()}
 	case 2, 3:

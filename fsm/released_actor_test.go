@@ -72,7 +72,7 @@ func (a *storyActor) send(c inventory.Command) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	e := inventory.Envelope{Version: a.format, At: a.now, Asker: inventory.Asker{By: "test"}, Command: c}
+	e := inventory.Envelope{Version: a.format, At: a.now, By: "test", Command: c}
 	if a.namesRequests {
 		e.Request = fmt.Sprint("request", len(s.log))
 	}
@@ -120,8 +120,8 @@ func (a *storyActor) act(word string) {
 	} else if word == "kexec" { // the node has last reported an hour before
 		after := a.now.Add(-time.Hour)
 		a.send(inventory.RecordStatus{Statuses: []inventory.NodeStatus{
-			{Name: "n1", After: &after, Status: inventory.Status{SwitchedOn: a.now}},
-			{Name: "n1", After: &after, Status: inventory.Status{Stage: inventory.StageRequest, Time: a.now, Head: "h1"}},
+			{Name: "n1", After: &after, SwitchedOn: a.now},
+			{Name: "n1", After: &after, Stage: inventory.StageRequest, Time: a.now, Head: "h1"},
 		}})
 	} else {
 		status := a.status(word)

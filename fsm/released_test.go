@@ -289,7 +289,7 @@ func withContents(t *testing.T, s *site) *site {
 		"files": {"/etc/key": {"content": "base64:AP8=", "secret": true, "owner": "munge"}, "%compute:/a": {"content": "{{.Node}}", "template": true},
 			"node002:/a": {"link": "b", "reload": "true"}}}`)})
 	s.must(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{
-		{Name: "node001", Status: inventory.Status{Stage: plan.StageSuccess, Version: "000000000000000b", Time: epoch.Add(24 * time.Hour), Head: "h1"}},
+		{Name: "node001", Stage: plan.StageSuccess, Version: "000000000000000b", Time: epoch.Add(24 * time.Hour), Head: "h1"},
 	}})
 	for i := 9; i <= 15; i++ {
 		id := fmt.Sprintf("%016x", i)

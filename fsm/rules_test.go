@@ -49,7 +49,7 @@ func TestDocumentedDefaults(t *testing.T) {
 func TestImpliedRoot(t *testing.T) {
 	for _, root := range []*string{nil, new("disk")} {
 		for _, script := range []*string{nil, new(""), new("mkfs"), new(inventory.DefaultPartScript), new("\ufeff" + inventory.DefaultPartScript + "\r\n")} {
-			g := &inventory.Group{GroupSettings: inventory.GroupSettings{Root: root, PartScript: script}}
+			g := &inventory.Group{Root: root, PartScript: script}
 			if got, want := fsm.ImpliedRoot(g), method.Root(g.GroupSettings); got != want {
 				t.Errorf("rules.go has the root %s, but boots have %s", got, want)
 			}

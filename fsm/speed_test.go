@@ -100,11 +100,11 @@ func BenchmarkCommands(b *testing.B) {
 	}{
 		{"add 10000", empty, []inventory.Command{kit.AddNodes{Group: "g00", Names: nodeNames(1, manyNodes)}}},
 		{"add 1 by 1, 1000 times", full, one},
-		{"change 5000", full, []inventory.Command{kit.ChangeNodes{Names: half, Service: ptr(true), Tag: []string{"new"}}}},
+		{"change 5000", full, []inventory.Command{kit.ChangeNodes{Names: half, Service: new(true), Tag: []string{"new"}}}},
 		{"move 5000 to other addresses", full, []inventory.Command{kit.ChangeNodes{Names: half, Addresses: increment}}},
-		{"move 5000 to another group", full, []inventory.Command{kit.ChangeNodes{Names: half, Group: ptr("g19")}}},
+		{"move 5000 to another group", full, []inventory.Command{kit.ChangeNodes{Names: half, Group: new("g19")}}},
 		{"delete 5000", full, []inventory.Command{kit.Delete("node", half...)}},
-		{"renumber the network", full, []inventory.Command{kit.ChangeNetwork{Name: "ipmi", Prefix: ptr(prefix("10.40.0.0/16"))}}},
+		{"renumber the network", full, []inventory.Command{kit.ChangeNetwork{Name: "ipmi", Prefix: new(prefix("10.40.0.0/16"))}}},
 		{"apply the same document", full, []inventory.Command{inventory.Apply{Document: document, Mode: inventory.ModePrune}}},
 		{"apply 10000 comments", full, []inventory.Command{inventory.Apply{Document: comments}}},
 		{"apply to nothing", empty, []inventory.Command{inventory.Apply{Document: document}}},
@@ -222,7 +222,7 @@ func BenchmarkMemory(b *testing.B) {
 		s.log = nil
 		state := heap()
 		for i := range 12 { // more than the maximum size of the log
-			must(b, s, kit.ChangeNodes{Names: nodeNames(1, manyNodes), Comment: ptr(fmt.Sprintf("turn %d", i))})
+			must(b, s, kit.ChangeNodes{Names: nodeNames(1, manyNodes), Comment: new(fmt.Sprintf("turn %d", i))})
 			s.log = nil
 		}
 		full := heap()

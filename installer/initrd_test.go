@@ -50,7 +50,7 @@ func torrentSite(torrentIF, other string) (*inventory.Inventory, *inventory.Node
 	tx := inventory.Empty().Begin()
 	tx.Put(&inventory.Cluster{})
 	for id := inventory.ID(1); id <= 3; id++ {
-		tx.Put(&inventory.Network{ID: id, Name: fmt.Sprint("net", id), NetworkSettings: inventory.NetworkSettings{Prefix: netip.PrefixFrom(address(id, 0), 16)}})
+		tx.Put(&inventory.Network{ID: id, Name: fmt.Sprint("net", id), Prefix: netip.PrefixFrom(address(id, 0), 16)})
 	}
 	tx.Put(&inventory.Head{ID: 4, Name: "h1", Address: address(1, 200), Addresses: []netip.Prefix{netip.PrefixFrom(address(1, 200), 16), netip.PrefixFrom(address(2, 200), 16)}})
 	tx.Put(&inventory.OSImage{ID: 5, Name: "o"})
@@ -58,7 +58,7 @@ func torrentSite(torrentIF, other string) (*inventory.Inventory, *inventory.Node
 		ID: "v1", Image: 5, Ready: true, TokenInInitrd: true, NoShell: other == "no dracut",
 		SmallInitrd: inventory.Artifact{SHA256: "ab"}, Compression: inventory.CompressionGzip,
 	}
-	g := &inventory.Group{ID: 6, Name: "g", OSImage: 5, GroupSettings: inventory.GroupSettings{Root: new(plan.RootTmpfs)}}
+	g := &inventory.Group{ID: 6, Name: "g", OSImage: 5, Root: new(plan.RootTmpfs)}
 	n := &inventory.Node{ID: 7, Name: "n1", Group: 6, Interfaces: map[inventory.ID]inventory.Addresses{}}
 	for name, network := range map[string]inventory.ID{"BOOTIF": 1, "BMC": 2, "ib0": 2, "ib0.8001": 2, "same": 1, "far": 3, "bare": 0, "unaddressed": 2} {
 		id := inventory.ID(len(g.Interfaces) + 1)

@@ -190,9 +190,9 @@ func Edit[T any](names []string, p Patch[T], increment bool) (Document, error) {
 	}
 	d := Document{Luna: DocumentVersion}
 	v := reflect.ValueOf(&d).Elem()
-	for i := range v.NumField() {
-		if v.Field(i).Type() == reflect.TypeOf(all) {
-			v.Field(i).Set(reflect.ValueOf(all))
+	for _, field := range v.Fields() {
+		if field.Type() == reflect.TypeOf(all) {
+			field.Set(reflect.ValueOf(all))
 		}
 	}
 	return d, nil

@@ -163,7 +163,7 @@ func (n NetworkSettings) check(name string, p Patch[NetworkSettings]) error {
 			return Errorf(KindRefused, tNetwork, name, "Wrong range definition: %s and %s have common addresses", n.Range[i-1], r)
 		}
 	}
-	for _, domain := range strings.Fields(strings.Join(append(p.words("search"), n.Search), " ")) {
+	for domain := range strings.FieldsSeq(strings.Join(append(p.words("search"), n.Search), " ")) {
 		if err := CheckName("search domain", domain); err != nil {
 			return invalid(tNetwork, name, "%v", err)
 		}

@@ -100,7 +100,7 @@ func TestPatchInto(t *testing.T) {
 
 // TestEditOfSeveralObjects verifies the limits of a patch for many objects.
 func TestEditOfSeveralObjects(t *testing.T) {
-	address := Given(SwitchSpec{SwitchSettings: SwitchSettings{Addr: netipAddr("10.0.0.9")}})
+	address := Given(SwitchSpec{Addr: netipAddr("10.0.0.9")})
 	if _, err := Edit([]string{"a", "b"}, address, false); err == nil || !strings.Contains(err.Error(), "write a '+' behind the address") {
 		t.Errorf("one address for two switches: %v", err)
 	}
@@ -109,7 +109,7 @@ func TestEditOfSeveralObjects(t *testing.T) {
 		t.Errorf("got %v, %v", d.Switches["b"].Value.Addr, err)
 	}
 	names := make([]string, 10_000)
-	if _, err := Edit(names, Given(NodeSpec{NodeSettings: NodeSettings{Comment: new(strings.Repeat("x", 10_000))}}), false); err == nil || !strings.Contains(err.Error(), "for 10000 objects") {
+	if _, err := Edit(names, Given(NodeSpec{Comment: new(strings.Repeat("x", 10_000))}), false); err == nil || !strings.Contains(err.Error(), "for 10000 objects") {
 		t.Errorf("a long comment for many nodes: %v", err)
 	}
 }
@@ -118,7 +118,7 @@ func TestMask(t *testing.T) {
 	d := Document{
 		BMCSetups: Objects[BMCSettings]{"b": Given(BMCSettings{User: "u", Password: "secret"})},
 		Switches: Objects[SwitchSpec]{
-			"s": Given(SwitchSpec{SwitchSettings: SwitchSettings{RW: "public"}}, "read"), "t": Given(SwitchSpec{SwitchSettings: SwitchSettings{OID: ".1.3"}}),
+			"s": Given(SwitchSpec{RW: "public"}, "read"), "t": Given(SwitchSpec{OID: ".1.3"}),
 		},
 	}
 	d.Mask()
@@ -127,7 +127,7 @@ func TestMask(t *testing.T) {
 		t.Errorf("%s, want %s", raw, want)
 	}
 	community := func(text string) Patch[SwitchSpec] {
-		return Given(SwitchSpec{SwitchSettings: SwitchSettings{RW: text}})
+		return Given(SwitchSpec{RW: text})
 	}
 	was, is := MaskChange(community("one"), community("two"))
 	if was.(Patch[SwitchSpec]).Value.RW != Masked || is.(Patch[SwitchSpec]).Value.RW != Masked+" (another)" {

@@ -13,7 +13,7 @@ func identityOf(t *testing.T, secrets Secrets, node ID, keep bool) (Identity, bo
 	t.Helper()
 	tx := Empty().Begin()
 	tx.Put(&Cluster{Secrets: secrets})
-	tx.Put(&OSImage{ID: 1, Name: "compute", OSImageSettings: OSImageSettings{KeepIdentity: keep}})
+	tx.Put(&OSImage{ID: 1, Name: "compute", KeepIdentity: keep})
 	tx.Put(&Group{ID: 2, Name: "compute", OSImage: 1})
 	tx.Put(&Node{ID: node, Name: "node001", Group: 2})
 	inv := tx.Commit(1)

@@ -98,7 +98,7 @@ func (s InterfaceSettings) check(name string) error {
 	case s.Type != plan.TypeVLAN && s.Type != plan.TypeInfiniBand && stacked:
 		return fmt.Errorf("only a VLAN has a parent and an ID: set its type to vlan")
 	}
-	for _, option := range strings.Fields(s.Options) {
+	for option := range strings.FieldsSeq(s.Options) {
 		key, value, _ := strings.Cut(option, "=")
 		if value == "" || !slices.Contains(LinkOptions[s.Type], key) {
 			return fmt.Errorf("'%s' is not an option of a %s: write KEY=VALUE, with a key from %s", option, s.Type, strings.Join(LinkOptions[s.Type], ", "))

@@ -18,10 +18,10 @@ func testInventory() *Inventory {
 	tx.Put(&Group{ID: gpu, Name: "rack2"})
 	tx.Put(&Group{ID: idle, Name: "idle"})
 	for i, n := range []Node{
-		{Name: "b2", Group: compute, NodeSettings: NodeSettings{Tags: []string{"new"}}},
-		{Name: "b1", Group: compute, NodeSettings: NodeSettings{Tags: []string{"gpu", "new"}}},
+		{Name: "b2", Group: compute, Tags: []string{"new"}},
+		{Name: "b1", Group: compute, Tags: []string{"gpu", "new"}},
 		{Name: "b3", Group: compute},
-		{Name: "a2", Group: gpu, NodeSettings: NodeSettings{Tags: []string{"gpu"}}},
+		{Name: "a2", Group: gpu, Tags: []string{"gpu"}},
 		{Name: "a1", Group: gpu},
 	} {
 		n.ID = ID(100 + i)

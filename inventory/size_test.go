@@ -23,7 +23,7 @@ func TestSizeFollowsExport(t *testing.T) {
 	want := frame()
 	for _, o := range []any{
 		&Node{ID: 4, Name: "b", Group: 1, Switch: 2, MAC: "52:54:00:00:00:01", Interfaces: map[ID]Addresses{1: {V4: netip.MustParseAddr("10.0.0.1")}}},
-		&Node{ID: 3, Name: "longer", Group: 1, NodeSettings: NodeSettings{Tags: []string{"x", "y"}, Comment: new("<\"a,b\">\n")}},
+		&Node{ID: 3, Name: "longer", Group: 1, Tags: []string{"x", "y"}, Comment: new("<\"a,b\">\n")},
 		&Switch{ID: 2, Name: "switch"},
 		&Group{ID: 1, Name: "g", Interfaces: []Interface{{ID: 1, Name: "enp1s0"}}},
 		&Node{ID: 4, Name: "b", Group: 1},
@@ -39,7 +39,7 @@ func TestSizeFollowsExport(t *testing.T) {
 
 func TestCheckGrowth(t *testing.T) {
 	tagged := func(n int, localboot bool) *Node {
-		node := &Node{ID: 1, Name: "a", NodeSettings: NodeSettings{LocalBoot: localboot}}
+		node := &Node{ID: 1, Name: "a", LocalBoot: localboot}
 		for i := range n {
 			node.Tags = append(node.Tags, fmt.Sprint("t", i))
 		}

@@ -115,9 +115,8 @@ func diagnose(ctx context.Context, t *testing.T, h *site.Head, status int) (r ch
 func doctor(ctx context.Context, t *testing.T, h *site.Head, status int, args ...string) string {
 	t.Helper()
 	out, err := h.Luna(ctx, append([]string{"doctor"}, args...)...)
-	var exit *site.Failure
 	code := 0
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*site.Failure](err); ok {
 		code = exit.Code
 	}
 	if code != status || err != nil && code == 0 {

@@ -27,7 +27,7 @@ func TestForeignServers(t *testing.T) {
 	address := netip.MustParseAddr
 	view := func(dhcp bool, head netip.Addr) *inventory.Inventory {
 		tx := inventory.Empty().Begin()
-		tx.Put(&inventory.Network{ID: 1, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.30.0.0/16"), DHCP: &dhcp}})
+		tx.Put(&inventory.Network{ID: 1, Name: "cluster", Prefix: netip.MustParsePrefix("10.30.0.0/16"), DHCP: &dhcp})
 		tx.Put(&inventory.Head{ID: 2, Name: "h1", Address: head})
 		return tx.Commit(1)
 	}

@@ -21,7 +21,7 @@ func TestHardwareRecord(t *testing.T) {
 		{mac, "intel-06-55-04-80", true},
 	} {
 		tx := inventory.Empty().Begin()
-		tx.Put(&inventory.HardwareRecord{Node: 1, MAC: test.mac, Hardware: plan.Hardware{Microcode: test.cpus}})
+		tx.Put(&inventory.HardwareRecord{Node: 1, MAC: test.mac, Microcode: test.cpus})
 		n := &inventory.Node{ID: 1}
 		n.MAC = mac
 		if _, isNew := hardwareRecord(tx.Commit(1), n, plan.Hardware{Microcode: "amd"}); isNew != test.isNew {

@@ -73,9 +73,9 @@ func TestSignedIPXEWarning(t *testing.T) {
 	for id, arch := range map[inventory.ID]string{1: "x64", 2: "aa64"} {
 		tx.Put(&inventory.OSImage{ID: id, Name: arch})
 		tx.Put(&inventory.ImageVersion{ID: arch, Image: id, Ready: true, Holders: []inventory.ID{9}, SecureBoot: inventory.SignedBoot{Arch: arch}})
-		tx.Put(&inventory.Group{ID: 2 + id, Name: arch, OSImage: id, GroupSettings: inventory.GroupSettings{SecureBoot: new(inventory.ChainIPXE)}})
+		tx.Put(&inventory.Group{ID: 2 + id, Name: arch, OSImage: id, SecureBoot: new(inventory.ChainIPXE)})
 	}
-	tx.Put(&inventory.Group{ID: 5, Name: "grub", OSImage: 1, GroupSettings: inventory.GroupSettings{SecureBoot: new(inventory.ChainGRUB)}})
+	tx.Put(&inventory.Group{ID: 5, Name: "grub", OSImage: 1, SecureBoot: new(inventory.ChainGRUB)})
 	inv, dir, l := tx.Commit(1), t.TempDir(), &loaders{}
 	program := make([]byte, 0x78) // only the headers of an EFI program for x86-64
 	copy(program, "MZ")

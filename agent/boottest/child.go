@@ -148,7 +148,7 @@ func (j *job) mount() error {
 
 // connect creates the only network: a cable between the temporary head and the machine.
 func (j *job) connect() error {
-	tap := &netlink.Tuntap{LinkAttrs: netlink.LinkAttrs{Name: j.Hardware.Tap}, Mode: netlink.TUNTAP_MODE_TAP}
+	tap := &netlink.Tuntap{Name: j.Hardware.Tap, Mode: netlink.TUNTAP_MODE_TAP}
 	if err := netlink.LinkAdd(tap); err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func (j *job) connect() error {
 	if j.Address.Addr().Is6() {
 		address.Flags = unix.IFA_F_NODAD // the check for a duplicate would wait for the machine
 	}
-	loopback := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}
+	loopback := &netlink.Device{Name: "lo"}
 	const maxMTU = 65521 // of a tap device
 	return errors.Join(netlink.LinkSetMTU(tap, min(j.MTU, maxMTU)), netlink.AddrAdd(tap, address), netlink.LinkSetUp(tap), netlink.LinkSetUp(loopback))
 }

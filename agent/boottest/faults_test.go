@@ -117,7 +117,7 @@ func TestEmulationWithoutAVX(t *testing.T) {
 		if err := os.WriteFile(dir+"/qemu-system-x86_64", []byte(program), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		h := hardware{Machine: qemu.Machine{Arch: qemu.AMD64}}
+		h := hardware{Arch: qemu.AMD64}
 		if err := h.selectCPU(t.Context(), c.kernel); (err != nil) != c.refused {
 			t.Errorf("%+v gives %v", c, err)
 		}

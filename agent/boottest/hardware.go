@@ -38,7 +38,7 @@ type hardware struct {
 var mentionsUEFI = regexp.MustCompile(`(?i)\b(u?efi|esp)\b|efibootmgr`)
 
 func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions) (hardware, error) {
-	h := hardware{Machine: qemu.Machine{Name: ownName, Arch: cmp.Or(v.Arch, runtime.GOARCH), Tap: "test0", Variables: "variables"}}
+	h := hardware{Name: ownName, Arch: cmp.Or(v.Arch, runtime.GOARCH), Tap: "test0", Variables: "variables"}
 	root := method.Root(g.GroupSettings)
 	work := method.Work(&g).Scripts()
 	scripts := work.Pre + "\n" + work.Part + "\n" + work.Post

@@ -113,14 +113,14 @@ func TestTemporaryCluster(t *testing.T) {
 }
 
 func TestLayoutKeepsItsVolumes(t *testing.T) {
-	g := inventory.Group{GroupSettings: inventory.GroupSettings{Root: new(plan.RootDisk), Disks: new(`
+	g := inventory.Group{Root: new(plan.RootDisk), Disks: new(`
 - match: {transport: nvme, model: 'X*', min_size: 30T}
   count: all
   raid: 0
   partitions:
     - {mount: /scratch, filesystem: xfs, mode: 1777, options: 'noatime,nodev', size: 20T}
     - {filesystem: swap, size: 1G, raid: none}
-    - {mount: /data, keep: true, raid: 1, size: 10%}`)}}
+    - {mount: /data, keep: true, raid: 1, size: 10%}`)}
 	h, err := hardwareFor(g, inventory.ImageVersion{}, api.TestOptions{})
 	must(t, err)
 	sets, err := disklayout.Parse(h.layout)

@@ -51,7 +51,7 @@ func (t Test) subjects() (all []subject, _ error) {
 	case t.Group != "":
 		return nil, inventory.NotFound("group", t.Group)
 	}
-	diskless := inventory.Group{Name: ownName, GroupSettings: inventory.GroupSettings{Root: new(plan.RootTmpfs)}}
+	diskless := inventory.Group{Name: ownName, Root: new(plan.RootTmpfs)}
 	return []subject{{group: diskless, groups: []string{}}}, nil
 }
 

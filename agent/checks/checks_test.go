@@ -10,7 +10,7 @@ import (
 func TestLayoutFromAnyEditor(t *testing.T) {
 	const want = "- raid: 1\n  count: 2"
 	for _, text := range []string{want, want + "\n", "\ufeff- raid: 1\r\n  count: 2\r\n\r\n"} {
-		group := inventory.Given(inventory.GroupSpec{GroupSettings: inventory.GroupSettings{Disks: &text}})
+		group := inventory.Given(inventory.GroupSpec{Disks: &text})
 		document := inventory.Document{Luna: inventory.DocumentVersion, Groups: inventory.Objects[inventory.GroupSpec]{"compute": group}}
 		c, err := New(t.TempDir(), fsm.New()).Prepare(t.Context(), inventory.Apply{Document: document})
 		if err != nil {

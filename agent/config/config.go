@@ -83,10 +83,8 @@ type TestSettings struct {
 func Defaults() Config {
 	return Config{
 		DataDir: "/var/lib/luna", Socket: "/run/luna/luna.sock",
-		PortSettings: PortSettings{
-			APIPort: 7051, HTTPPort: 7050, RaftPort: 8300, GossipPort: 7946,
-			TFTPPort: 69, DHCPPort: 67, DNSPort: 53, SwarmPortMin: 7052, SwarmPortMax: 7200,
-		},
+		APIPort: 7051, HTTPPort: 7050, RaftPort: 8300, GossipPort: 7946,
+		TFTPPort: 69, DHCPPort: 67, DNSPort: 53, SwarmPortMin: 7052, SwarmPortMax: 7200,
 		Installer: "/usr/lib/luna/luna-install",
 	}
 }

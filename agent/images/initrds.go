@@ -218,7 +218,7 @@ func (p *packer) drivers() (add, omit []string) {
 
 // split reads a comma separated list. Items with a leading '-' are to be omitted.
 func split(list string) (add, omit []string) {
-	for _, item := range strings.Split(list, ",") {
+	for item := range strings.SplitSeq(list, ",") {
 		switch item = strings.TrimSpace(item); {
 		case item == "":
 		case item[0] == '-':

@@ -37,7 +37,7 @@ func TestHashSlowly(t *testing.T) {
 	withNodes := func(inv *inventory.Inventory, count int, comment string) *inventory.Inventory {
 		tx := inv.Begin()
 		for i := range count {
-			tx.Put(&inventory.Node{ID: inventory.ID(i + 1), Name: fmt.Sprint("n", i), NodeSettings: inventory.NodeSettings{Comment: &comment}})
+			tx.Put(&inventory.Node{ID: inventory.ID(i + 1), Name: fmt.Sprint("n", i), Comment: &comment})
 		}
 		return tx.Commit(inv.Index + 1)
 	}

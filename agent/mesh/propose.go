@@ -194,7 +194,7 @@ func (r *Replica) apply(ctx context.Context, admits bool, data []byte) (api.Appl
 
 // ApplyOnce commits a command in a single attempt if the local head leads.
 func (r *Replica) ApplyOnce(ctx context.Context, c inventory.Command) error {
-	data, err := inventory.Envelope{Version: r.View().Format(), At: time.Now().UTC(), Asker: inventory.Asker{By: r.name, Automatic: true}, Command: c}.Encode()
+	data, err := inventory.Envelope{Version: r.View().Format(), At: time.Now().UTC(), By: r.name, Automatic: true, Command: c}.Encode()
 	if err == nil {
 		_, err = r.apply(ctx, isAdmission(c), data)
 	}

@@ -147,7 +147,7 @@ func (o *Observer) begin(e api.Event) (*machine, *api.Event) {
 // full, a new machine replaces the machine with the oldest request.
 func (o *Observer) machine(mac inventory.MAC, now time.Time) (m *machine, limit int) {
 	_, isNode := o.view().NodeByMAC(mac)
-	m = cmp.Or(o.nodes[mac], o.unknown[mac], &machine{Machine: api.Machine{MAC: mac, First: now}})
+	m = cmp.Or(o.nodes[mac], o.unknown[mac], &machine{MAC: mac, First: now})
 	if isNode {
 		delete(o.unknown, mac)
 		o.nodes[mac] = m

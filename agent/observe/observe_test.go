@@ -22,7 +22,7 @@ var addr = netip.MustParseAddr
 func fixture(statuses ...inventory.Status) *inventory.Inventory {
 	tx := inventory.Empty().Begin()
 	tx.Put(&inventory.Cluster{Secrets: inventory.Secrets{BootKey: []byte(strings.Repeat("k", 32))}})
-	tx.Put(&inventory.Network{ID: 1, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.30.0.0/16")}})
+	tx.Put(&inventory.Network{ID: 1, Name: "cluster", Prefix: netip.MustParsePrefix("10.30.0.0/16")})
 	tx.Put(&inventory.OSImage{ID: 5, Name: "compute"})
 	tx.Put(&inventory.Group{ID: 2, Name: "compute", OSImage: 5, Interfaces: []inventory.Interface{{ID: 1, Name: inventory.BootIF, Network4: 1}}})
 	tx.Put(&inventory.Node{ID: 3, Name: "node001", Group: 2, MAC: macKnown, Interfaces: map[inventory.ID]inventory.Addresses{1: {V4: addr("10.30.0.1")}}})
@@ -146,7 +146,7 @@ func TestEventsOfInventory(t *testing.T) {
 	inv := fixture(status)
 	tx := inv.Begin()
 	for i, name := range []string{"compute", "other"} {
-		tx.Put(&inventory.Entry{ID: uint64(i + 1), At: start.Add(time.Duration(i+1) * time.Second), Asker: inventory.Asker{By: "eva"}, Verb: "change", Objects: []string{"osimage/" + name}, Changes: []inventory.Change{{Object: "osimage", Name: name}}})
+		tx.Put(&inventory.Entry{ID: uint64(i + 1), At: start.Add(time.Duration(i+1) * time.Second), By: "eva", Verb: "change", Objects: []string{"osimage/" + name}, Changes: []inventory.Change{{Object: "osimage", Name: name}}})
 	}
 	o := testObserver(tx.Commit(2))
 	changed, report := "change  : change by eva: osimage/compute", "report node001 boot.address\n"

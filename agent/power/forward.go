@@ -44,7 +44,7 @@ func isIn(inv *inventory.Inventory, head string, network netip.Prefix) bool {
 
 // hasHead reports whether any head has an address in a network.
 func hasHead(inv *inventory.Inventory, network netip.Prefix) bool {
-	return inv.HasHead(&inventory.Network{NetworkSettings: inventory.NetworkSettings{Prefix: network}})
+	return inv.HasHead(&inventory.Network{Prefix: network})
 }
 
 // search executes a request for BMCs that have last answered in a network. A BMC that is silent there may have followed to its new

@@ -152,7 +152,7 @@ func BMC(inv *inventory.Inventory, n *inventory.Node) (bmc.Target, error) {
 
 // targetOf returns the BMC of a node with the possible logins.
 func targetOf(inv *inventory.Inventory, n *inventory.Node, nic string) target {
-	t := target{node: n, Target: bmc.Target{Name: n.Name}}
+	t := target{node: n, Name: n.Name}
 	refuse := func(format string, args ...any) target {
 		t.refusal = fmt.Errorf(format, args...)
 		return t

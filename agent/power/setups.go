@@ -76,7 +76,7 @@ func (p *Controller) setUpOne(ctx context.Context, name string, r api.PowerReque
 	for _, protocol := range protocolsOf(s.session) {
 		s.report.Protocols = append(s.report.Protocols, string(protocol))
 	}
-	p.remember(g, bmc.Outcome{Result: bmc.Result{Redfish: !s.session.Uses(bmc.IPMI)}})
+	p.remember(g, bmc.Outcome{Redfish: !s.session.Uses(bmc.IPMI)})
 	p.store(ctx, inventory.RecordStatus{Sightings: p.sightings(t)})
 	return &s.report, nil
 }

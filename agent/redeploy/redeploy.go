@@ -133,7 +133,7 @@ func (s *Steps) RecordSyncs(ctx context.Context, receipts []filesync.Receipt) er
 	var c inventory.RecordStatus
 	for _, r := range receipts {
 		if n, exists := inv.Node(r.Node); exists {
-			c.Sent = append(c.Sent, inventory.SentRecord{Node: n.ID, Part: inventory.SentSync, Boot: r.Boot, Digests: inventory.Digests{Files: r.Files}})
+			c.Sent = append(c.Sent, inventory.SentRecord{Node: n.ID, Part: inventory.SentSync, Boot: r.Boot, Files: r.Files})
 		}
 	}
 	return s.mesh.Do(ctx, s.mesh.Self(), c)

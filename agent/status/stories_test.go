@@ -95,7 +95,7 @@ func newStory(t *testing.T, format int, events string) *story {
 
 func (s *story) do(c inventory.Command) uint64 {
 	s.t.Helper()
-	b, err := inventory.Envelope{Version: s.format, Asker: inventory.Asker{By: "eva"}, At: s.at, Command: c}.Encode()
+	b, err := inventory.Envelope{Version: s.format, By: "eva", At: s.at, Command: c}.Encode()
 	if err != nil {
 		s.t.Fatal(err)
 	}

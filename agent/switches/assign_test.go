@@ -44,11 +44,11 @@ func TestDecide(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			tx := inventory.Empty().Begin()
-			tx.Put(&inventory.Cluster{ClusterSettings: inventory.ClusterSettings{ReplaceMAC: test.replace}})
+			tx.Put(&inventory.Cluster{ReplaceMAC: test.replace})
 			tx.Put(&inventory.Switch{ID: 1, Name: "leaf"})
 			tx.Put(&inventory.Switch{ID: 2, Name: "spine"})
 			for i, port := range test.ports {
-				n := &inventory.Node{ID: inventory.ID(10 + i), Name: "n" + string(rune('1'+i)), Switch: 1, NodeSettings: inventory.NodeSettings{Port: &port}}
+				n := &inventory.Node{ID: inventory.ID(10 + i), Name: "n" + string(rune('1'+i)), Switch: 1, Port: &port}
 				if port == "spine" {
 					n.Switch = 2
 				}

@@ -18,7 +18,7 @@ func recorded(t *testing.T, name string, replace ...string) discovery.Table {
 	t.Helper()
 	text := strings.NewReplacer(replace...).Replace(snmpsim.Load(t, "discovery/testdata/snmp-"+name+".snmprec"))
 	sw := snmpsim.Start(t, netip.MustParseAddrPort("127.0.0.1:0"), snmpsim.Switch{Community: "c", Recording: text})
-	table, err := discovery.Read(t.Context(), discovery.Switch{Addr: sw.Addr, SwitchSettings: inventory.SwitchSettings{Read: "c", OID: inventory.DefaultSwitchOID}})
+	table, err := discovery.Read(t.Context(), discovery.Switch{Addr: sw.Addr, Read: "c", OID: inventory.DefaultSwitchOID})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestRecordedSwitches(t *testing.T) {
 			tx := inventory.Empty().Begin()
 			tx.Put(&inventory.Cluster{})
 			tx.Put(&inventory.Switch{ID: 1, Name: "leaf"})
-			tx.Put(&inventory.Node{ID: 2, Name: "n1", Switch: 1, NodeSettings: inventory.NodeSettings{Port: &test.port}})
+			tx.Put(&inventory.Node{ID: 2, Name: "n1", Switch: 1, Port: &test.port})
 			tx.Put(&inventory.Node{ID: 3, Name: "n2", MAC: "02:00:00:00:00:ff"})
 			inv, table, now := tx.Commit(1), recorded(t, test.file, test.replace...), time.Now()
 			tables := newSnapshot(inv, []reading{{Switch: 1, Table: table}}, now)

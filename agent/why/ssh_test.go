@@ -56,7 +56,7 @@ func TestSSHTargets(t *testing.T) {
 		"not-there": {State: state.Down, Stage: plan.StageSuccess, Since: now.Add(-time.Hour)},
 	}
 	tx := inventory.Empty().Begin()
-	tx.Put(&inventory.Network{ID: 1, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.30.0.0/16")}})
+	tx.Put(&inventory.Network{ID: 1, Name: "cluster", Prefix: netip.MustParsePrefix("10.30.0.0/16")})
 	tx.Put(&inventory.Group{ID: 2, Name: "compute", Interfaces: []inventory.Interface{{ID: 3, Name: inventory.BootIF, Network4: 1}}})
 	f, all := diagnosis.Facts{Now: now}, slices.Sorted(maps.Keys(states))
 	for i, name := range all {

@@ -51,9 +51,9 @@ func TestEachStoredTextIsClassified(t *testing.T) {
 func TestClean(t *testing.T) {
 	tx := inventory.Empty().Begin()
 	for i, password := range []string{`a"<\'b`, "xy", "correct-horse-staple"} {
-		tx.Put(&inventory.BMCSetup{ID: inventory.ID(i + 1), Name: fmt.Sprint("b", i), BMCSettings: inventory.BMCSettings{Password: password}})
+		tx.Put(&inventory.BMCSetup{ID: inventory.ID(i + 1), Name: fmt.Sprint("b", i), Password: password})
 	}
-	tx.Put(&inventory.Group{ID: 9, Name: "g", GroupSettings: inventory.GroupSettings{PreScript: new("PW='ab12c'\nfi\n"), PartScript: new(inventory.DefaultPartScript)}})
+	tx.Put(&inventory.Group{ID: 9, Name: "g", PreScript: new("PW='ab12c'\nfi\n"), PartScript: new(inventory.DefaultPartScript)})
 	inv := tx.Commit(1)
 	for text, want := range map[string]string{
 		`1 a"<\'b 2 a\"\u003c\\'b 3 a\"<\\'b 4 a%22%3C%5C%27b 5 a"<\'\''b`: "1 # 2 # 3 # 4 # 5 #",
@@ -79,7 +79,7 @@ func TestClean(t *testing.T) {
 func TestLogStaysReadable(t *testing.T) {
 	script := "echo the server does not answer\n# configuration of the operation\nping 10.30.255.1\nROLE=compute\nKIND=node\nlogin ab12c\nlogin k3j4h5g6f7"
 	tx := inventory.Empty().Begin()
-	tx.Put(&inventory.Group{ID: 1, Name: "compute", GroupSettings: inventory.GroupSettings{PostScript: &script}})
+	tx.Put(&inventory.Group{ID: 1, Name: "compute", PostScript: &script})
 	inv := tx.Commit(1)
 	const harmless = `msg="raft configuration changed" operation=compute err="node002 at 10.30.255.2 does not answer"`
 	for line, want := range map[string]string{
@@ -98,7 +98,7 @@ func TestLogStaysReadable(t *testing.T) {
 
 func TestMountOptions(t *testing.T) {
 	const layout = "partitions:\n  - {mount: /data, size: 50G, options: 'noatime,key_id=k3j4h5g6f7'} # options: old=z9y8x7w6\n"
-	group := &inventory.Group{ID: 1, Name: "g", GroupSettings: inventory.GroupSettings{Disks: new(layout)}}
+	group := &inventory.Group{ID: 1, Name: "g", Disks: new(layout)}
 	tx := inventory.Empty().Begin()
 	tx.Put(group)
 	trees := map[string]any{"group": Public(map[string]any{"disks": layout}), "console.txt": "mount: bad value k3j4h5g6f7 for /data"}

@@ -44,7 +44,7 @@ func exportFixture(clusterIPs string) *inventory.Inventory {
 		_, n.NSIP = inventory.Hosts(n.Prefix)
 		tx.Put(&n)
 	}
-	tx.Put(&inventory.Network{ID: 13, Name: "six", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("fd00::/64"), Range: inventory.AddrRanges{{Start: ip("fd00::1"), End: ip("fd00::9")}}}})
+	tx.Put(&inventory.Network{ID: 13, Name: "six", Prefix: netip.MustParsePrefix("fd00::/64"), Range: inventory.AddrRanges{{Start: ip("fd00::1"), End: ip("fd00::9")}}})
 	tx.Put(&inventory.Group{ID: 41, Name: "bmcs", Interfaces: []inventory.Interface{
 		{ID: 3, Name: inventory.BMC, Network4: netCluster}, {ID: 4, Name: inventory.BootIF, Network4: netCluster},
 	}})
@@ -135,9 +135,9 @@ func TestExportDHCPD(t *testing.T) {
 
 func TestExportDHCPDRefuses(t *testing.T) {
 	noRange := inventory.Empty().Begin()
-	noRange.Put(&inventory.Network{ID: 12, Name: "quiet", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.50.0.0/24")}})
+	noRange.Put(&inventory.Network{ID: 12, Name: "quiet", Prefix: netip.MustParsePrefix("10.50.0.0/24")})
 	noHead := inventory.Empty().Begin()
-	noHead.Put(&inventory.Network{ID: 12, Name: "lone", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.50.0.0/24"), Range: inventory.AddrRanges{{Start: ip("10.50.0.1"), End: ip("10.50.0.2")}}}})
+	noHead.Put(&inventory.Network{ID: 12, Name: "lone", Prefix: netip.MustParsePrefix("10.50.0.0/24"), Range: inventory.AddrRanges{{Start: ip("10.50.0.1"), End: ip("10.50.0.2")}}})
 	alone := noHead.Commit(1)
 	for name, test := range map[string]struct {
 		inv      *inventory.Inventory

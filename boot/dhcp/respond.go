@@ -116,7 +116,7 @@ func (s state) respond(r request, committed lease) response {
 	w := s.wireOf(r)
 	if len(w) == 0 {
 		if _, known := s.inv.NetworkOf(r.link); r.relay.IsValid() && r.link.IsValid() && !known {
-			return response{exchange: exchange{request: r}, problem: fmt.Sprintf("the DHCP relay %s is in no network of Luna", r.link)}
+			return response{request: r, problem: fmt.Sprintf("the DHCP relay %s is in no network of Luna", r.link)}
 		}
 		return response{}
 	}

@@ -45,10 +45,10 @@ func fixtureTx() *inventory.Tx {
 		tx.Put(&inventory.Head{ID: inventory.ID(31 + i), Name: name, Address: a, Addresses: []netip.Prefix{netip.PrefixFrom(a, 16)}, HTTPPort: 7050})
 	}
 	for _, o := range []any{
-		&inventory.Cluster{ClusterSettings: inventory.ClusterSettings{FrontendAddress: ip("10.30.255.254")}, Secrets: secrets},
-		&inventory.Network{ID: netCluster, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/16"), Gateway: new(ip("10.30.255.254")), NSIP: ip("10.30.0.250"), Range: inventory.AddrRanges{{Start: ip("10.30.128.1"), End: ip("10.30.255.200")}}}},
-		&inventory.Network{ID: netEdge, Name: "edge", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.40.0.0/24"), Range: inventory.AddrRanges{{Start: ip("10.40.0.100"), End: ip("10.40.0.110")}}}},
-		&inventory.Network{ID: 12, Name: "quiet", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.50.0.0/24")}},
+		&inventory.Cluster{FrontendAddress: ip("10.30.255.254"), Secrets: secrets},
+		&inventory.Network{ID: netCluster, Name: "cluster", Prefix: prefix("10.30.0.0/16"), Gateway: new(ip("10.30.255.254")), NSIP: ip("10.30.0.250"), Range: inventory.AddrRanges{{Start: ip("10.30.128.1"), End: ip("10.30.255.200")}}},
+		&inventory.Network{ID: netEdge, Name: "edge", Prefix: prefix("10.40.0.0/24"), Range: inventory.AddrRanges{{Start: ip("10.40.0.100"), End: ip("10.40.0.110")}}},
+		&inventory.Network{ID: 12, Name: "quiet", Prefix: prefix("10.50.0.0/24")},
 		&inventory.Group{ID: 40, Name: "compute", Interfaces: []inventory.Interface{
 			{ID: 1, Name: inventory.BootIF, Network4: netCluster}, {ID: 2, Name: "eth1", Network4: netEdge},
 		}},

@@ -93,7 +93,7 @@ func searchOf(p *dhcpv4.DHCPv4) []string {
 // OmittedSearch returns the search domains of a network that do not fit into the reply to an ordinary machine that states no size.
 func OmittedSearch(inv *inventory.Inventory, n *inventory.Network) []string {
 	const identity = 32 // room for a host name and a client identifier
-	x := exchange{state: state{inv: inv}, network: n, spec: boot.Spec{Server: netip.IPv4Unspecified()}}
+	x := exchange{inv: inv, network: n, spec: boot.Spec{Server: netip.IPv4Unspecified()}}
 	x.packet = &dhcpv4.DHCPv4{Options: dhcpv4.Options{dhcpv4.OptionClientIdentifier.Code(): make([]byte, identity)}}
 	x.packet.UpdateOption(dhcpv4.OptParameterRequestList(dispensable...))
 	all := boot.Site{Inventory: inv}.NetworkConfig(n, "").Search

@@ -35,7 +35,7 @@ func segment(t *testing.T) {
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		t.Fatalf("no network namespace: %v", err)
 	}
-	cable := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "head", TxQLen: 10000}, PeerName: "machine"}
+	cable := &netlink.Veth{Name: "head", TxQLen: 10000, PeerName: "machine"}
 	if err := netlink.LinkAdd(cable); err != nil {
 		t.Fatalf("no veth pair: %v", err)
 	}

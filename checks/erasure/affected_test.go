@@ -9,7 +9,7 @@ import (
 
 func TestNodesAffectedByAGroup(t *testing.T) {
 	inMemory := inventory.Group{ID: 1, Name: "a"}
-	onDisk := inventory.Group{ID: 2, Name: "b", GroupSettings: inventory.GroupSettings{Root: new("disk")}}
+	onDisk := inventory.Group{ID: 2, Name: "b", Root: new("disk")}
 	tx := inventory.Empty().Begin()
 	tx.Put(&inMemory)
 	tx.Put(&onDisk)

@@ -24,12 +24,12 @@ func TestAddressesIn(t *testing.T) {
 func TestOldAddressesInFilesAndNodes(t *testing.T) {
 	const old = "ping 10.30.0.1"
 	tx := largeSite().Begin()
-	tx.Put(&inventory.Node{ID: 30_001, Name: "vars", NodeSettings: inventory.NodeSettings{Vars: inventory.Vars{"a": old}}})
-	tx.Put(&inventory.Node{ID: 30_002, Name: "kernopts", NodeSettings: inventory.NodeSettings{KernOpts: old}})
-	tx.Put(&inventory.File{ID: 30_003, Name: "/content", FileSettings: inventory.FileSettings{Content: old}})
-	tx.Put(&inventory.File{ID: 30_004, Name: "/link", FileSettings: inventory.FileSettings{Link: new(old)}})
-	tx.Put(&inventory.File{ID: 30_005, Name: "/reload", FileSettings: inventory.FileSettings{Reload: new(old)}})
-	tx.Put(&inventory.File{ID: 30_006, Name: "/comment", FileSettings: inventory.FileSettings{Comment: new(old)}})
+	tx.Put(&inventory.Node{ID: 30_001, Name: "vars", Vars: inventory.Vars{"a": old}})
+	tx.Put(&inventory.Node{ID: 30_002, Name: "kernopts", KernOpts: old})
+	tx.Put(&inventory.File{ID: 30_003, Name: "/content", Content: old})
+	tx.Put(&inventory.File{ID: 30_004, Name: "/link", Link: new(old)})
+	tx.Put(&inventory.File{ID: 30_005, Name: "/reload", Reload: new(old)})
+	tx.Put(&inventory.File{ID: 30_006, Name: "/comment", Comment: new(old)})
 	inv := tx.Commit(2)
 	var found []string
 	for _, f := range ofOldAddresses(inv, everything(inv)) {
@@ -54,11 +54,11 @@ func TestHeadAtReservedAddress(t *testing.T) {
 func largeSite() *inventory.Inventory {
 	tx := inventory.Empty().Begin()
 	for i := range 10_000 {
-		tx.Put(&inventory.Node{ID: inventory.ID(1 + i), Name: fmt.Sprint("n", i), NodeSettings: inventory.NodeSettings{Vars: inventory.Vars{"rack": "1"}}})
+		tx.Put(&inventory.Node{ID: inventory.ID(1 + i), Name: fmt.Sprint("n", i), Vars: inventory.Vars{"rack": "1"}})
 	}
 	content := strings.Repeat("# the servers of the site, for each node\n", 50) + "server 192.168.0.1\n"
 	for i := range 1000 {
-		tx.Put(&inventory.File{ID: inventory.ID(20_000 + i), Name: fmt.Sprint("/etc/f", i), FileSettings: inventory.FileSettings{Content: content}})
+		tx.Put(&inventory.File{ID: inventory.ID(20_000 + i), Name: fmt.Sprint("/etc/f", i), Content: content})
 	}
 	tx.Put(&inventory.UsedAddress{Addr: netip.MustParseAddr("10.30.0.1"), Holder: 1, Name: "n0", Interface: inventory.BootIF, Reserved: true})
 	return tx.Commit(1)

@@ -51,7 +51,7 @@ func TestGRUBBehindAnIPv6Router(t *testing.T) {
 	g.SecureBoot = new("grub")
 	for head, want := range map[string]int{"fd00:30::1": 1, "fd00:40::1": 0} {
 		tx := inventory.Empty().Begin()
-		tx.Put(&inventory.Network{ID: 1, Name: "rack4", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("fd00:40::/64"), DHCP: new(true)}})
+		tx.Put(&inventory.Network{ID: 1, Name: "rack4", Prefix: netip.MustParsePrefix("fd00:40::/64"), DHCP: new(true)})
 		tx.Put(&inventory.Head{ID: 3, Name: "h1", Address: netip.MustParseAddr(head)})
 		if got := ofGRUB(tx.Commit(1), g); len(got) != want {
 			t.Errorf("with a head at %s: got %v, want %d warnings", head, got, want)

@@ -17,9 +17,9 @@ func TestBootNetworks(t *testing.T) {
 	prefix := netip.MustParsePrefix
 	tx := inventory.Empty().Begin()
 	tx.Put(&inventory.Head{ID: 1, Name: "h1", Address: netip.MustParseAddr("10.1.0.1")})
-	tx.Put(&inventory.Network{ID: 11, Name: "served", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.1.0.0/24"), Range: inventory.AddrRanges{{Start: netip.MustParseAddr("10.1.0.9"), End: netip.MustParseAddr("10.1.0.9")}}}})
-	tx.Put(&inventory.Network{ID: 12, Name: "silent", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.1.0.0/16")}})
-	tx.Put(&inventory.Network{ID: 13, Name: "away", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.2.0.0/16")}})
+	tx.Put(&inventory.Network{ID: 11, Name: "served", Prefix: prefix("10.1.0.0/24"), Range: inventory.AddrRanges{{Start: netip.MustParseAddr("10.1.0.9"), End: netip.MustParseAddr("10.1.0.9")}}})
+	tx.Put(&inventory.Network{ID: 12, Name: "silent", Prefix: prefix("10.1.0.0/16")})
+	tx.Put(&inventory.Network{ID: 13, Name: "away", Prefix: prefix("10.2.0.0/16")})
 	for i, g := range []struct {
 		network inventory.ID
 		nodes   int
@@ -51,9 +51,9 @@ func TestAdviceOnPinWithoutCompressedRoot(t *testing.T) {
 	tx.Put(&inventory.OSImage{ID: 1, Name: "o"})
 	tx.Put(&inventory.ImageVersion{ID: "v1", Image: 1, Ready: true})
 	tx.Put(&inventory.ImageVersion{ID: "v2", Image: 1, Ready: true, Created: time.Now(), CompressedRoot: inventory.Artifact{SHA256: "ab"}})
-	tx.Put(&inventory.Group{ID: 2, Name: "g", OSImage: 1, GroupSettings: inventory.GroupSettings{Root: new("compressed")}})
+	tx.Put(&inventory.Group{ID: 2, Name: "g", OSImage: 1, Root: new("compressed")})
 	for i, pin := range []*string{new("v1"), new("v1"), new("v2"), nil} {
-		tx.Put(&inventory.Node{ID: inventory.ID(10 + i), Name: fmt.Sprint("n", i+1), Group: 2, NodeSettings: inventory.NodeSettings{Version: pin}})
+		tx.Put(&inventory.Node{ID: inventory.ID(10 + i), Name: fmt.Sprint("n", i+1), Group: 2, Version: pin})
 	}
 	want := []string{"n[1-2]: group 'g' has root=compressed, but version v1 has no compressed root, so the nodes unpack the image to a tmpfs: change the pinned version to v2"}
 	_, got := new(Cache).Status(tx.Commit(1))

@@ -26,7 +26,7 @@ func TestExportRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := func(name string) string { return nasty.Draw(t, name) }
 		name := rapid.StringMatching(`[A-Za-z0-9][A-Za-z0-9._-]{0,8}`)
-		bootIF := inventory.Given(inventory.InterfaceSpec{Network4: "n", InterfaceSettings: inventory.InterfaceSettings{Params: text("params")}, Implicit: true})
+		bootIF := inventory.Given(inventory.InterfaceSpec{Network4: "n", Params: text("params"), Implicit: true})
 		d := inventory.Document{
 			Luna:    inventory.DocumentVersion,
 			Cluster: new(inventory.Given(inventory.ClusterSettings{User: text("user"), NodeDigits: 3, FrontendAddress: netip.MustParseAddr("10.30.255.254")}, "user")),
@@ -35,8 +35,8 @@ func TestExportRoundTrip(t *testing.T) {
 			}, "comment")},
 			BMCSetups: inventory.Objects[inventory.BMCSettings]{name.Draw(t, "bmcsetup"): inventory.Given(inventory.BMCSettings{Password: text("password"), UserID: 3}, "password")},
 			Groups: inventory.Objects[inventory.GroupSpec]{name.Draw(t, "group"): inventory.Whole(inventory.GroupSpec{
-				Interfaces:    map[string]*inventory.Patch[inventory.InterfaceSpec]{"BOOTIF": &bootIF},
-				GroupSettings: inventory.GroupSettings{PreScript: maybe(t, "pre"), PartScript: maybe(t, "part"), PostScript: maybe(t, "post")},
+				Interfaces: map[string]*inventory.Patch[inventory.InterfaceSpec]{"BOOTIF": &bootIF},
+				PreScript:  maybe(t, "pre"), PartScript: maybe(t, "part"), PostScript: maybe(t, "post"),
 			})},
 			Networks: inventory.Objects[inventory.NetworkSettings]{name.Draw(t, "network"): inventory.Given(inventory.NetworkSettings{
 				Prefix: netip.MustParsePrefix("fd00:1::/64"), Reserved: []netip.Addr{netip.MustParseAddr("fd00::"), netip.MustParseAddr("::1")},
@@ -44,9 +44,7 @@ func TestExportRoundTrip(t *testing.T) {
 			Nodes: inventory.Objects[inventory.NodeSpec]{name.Draw(t, "node"): inventory.Whole(inventory.NodeSpec{
 				MAC:        new(inventory.MAC("52:54:00:12:34:56")),
 				Interfaces: map[string]inventory.Addresses{"BOOTIF": {V4: netip.MustParseAddr("10.30.0.1"), V6: netip.MustParseAddr("fd00::")}, "BMC": {}},
-				NodeSettings: inventory.NodeSettings{
-					Port: maybe(t, "port"), Comment: maybe(t, "comment"), LocalBoot: rapid.Bool().Draw(t, "localboot"), Tags: []string{name.Draw(t, "tag")},
-				},
+				Port:       maybe(t, "port"), Comment: maybe(t, "comment"), LocalBoot: rapid.Bool().Draw(t, "localboot"), Tags: []string{name.Draw(t, "tag")},
 			})},
 		}
 		want, err := json.Marshal(d)

@@ -78,7 +78,7 @@ func (b *BootSources) Files(list string, takesDirectories bool) ([]BootFile, err
 func (b *BootSources) find(path string, takesDirectories bool) (found []BootFile, err error) {
 	add := func(name, path string) {
 		b.noteAccess(path, 0o004)
-		found = append(found, BootFile{NetbootFile: inventory.NetbootFile{Name: name}, Path: path})
+		found = append(found, BootFile{Name: name, Path: path})
 	}
 	if info, err := os.Stat(path); err != nil || !info.IsDir() || !takesDirectories {
 		add(filepath.Base(path), path)

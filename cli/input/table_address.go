@@ -16,7 +16,7 @@ import (
 // setAddresses sets the addresses of an interface.
 func (t *tableReader) setAddresses(n *inventory.Patch[inventory.NodeSpec], iface, value string) error {
 	var of inventory.Addresses
-	for _, v := range strings.Fields(value) {
+	for v := range strings.FieldsSeq(value) {
 		a, err := t.parseAddress(iface, v)
 		if err != nil {
 			return err

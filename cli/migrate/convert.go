@@ -325,7 +325,7 @@ func (c *converter) addDevice(d *device) {
 	case n == nil:
 	case d.isSwitch:
 		c.lines["switches/"+d.name] = d.line
-		c.doc.Switches[d.name] = inventory.Given(inventory.SwitchSpec{Network: n.name, SwitchSettings: inventory.SwitchSettings{Addr: d.address.Addr, Read: d.community.use()}})
+		c.doc.Switches[d.name] = inventory.Given(inventory.SwitchSpec{Network: n.name, Addr: d.address.Addr, Read: d.community.use()})
 	default:
 		c.lines["otherdevs/"+d.name] = d.line
 		c.doc.OtherDevs[d.name] = inventory.Given(inventory.OtherDevSpec{Connected: map[string]netip.Addr{n.name: d.address.Addr}, MAC: unlessZero(d.mac)})
@@ -334,9 +334,8 @@ func (c *converter) addDevice(d *device) {
 
 // addNode adds a node with the options and the variables that its group lacks.
 func (c *converter) addNode(m *member, group string, options []value, vars inventory.Vars) {
-	spec := inventory.NodeSpec{Group: group, MAC: unlessZero(m.mac), OtherMACs: m.cards, NodeSettings: inventory.NodeSettings{
-		SetupBMC: m.setupBMC.isYes(false), BMCMAC: unlessZero(m.bmcMAC), Comment: unlessZero(m.comment.use()), KernOpts: joined(options),
-	}}
+	spec := inventory.NodeSpec{Group: group, MAC: unlessZero(m.mac), OtherMACs: m.cards,
+		SetupBMC: m.setupBMC.isYes(false), BMCMAC: unlessZero(m.bmcMAC), Comment: unlessZero(m.comment.use()), KernOpts: joined(options)}
 	if len(m.addresses) > 0 {
 		spec.Interfaces = m.addresses
 	}

@@ -52,7 +52,7 @@ func (b *ledger) track(object string, v value) value {
 		return v
 	}
 	b.reach(v)
-	v.record = &record{cause: cause{field: v.key, reason: noFit}, ledger: b, object: object, line: v.line}
+	v.record = &record{field: v.key, reason: noFit, ledger: b, object: object, line: v.line}
 	b.records = append(b.records, v.record)
 	return v
 }

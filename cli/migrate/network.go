@@ -67,7 +67,7 @@ func (c *converter) findNetworks() {
 		for _, l := range n.links {
 			for _, a := range l.addresses {
 				if p := netip.PrefixFrom(a.Addr, a.bits).Masked(); a.bits > 0 && derived[p] == nil {
-					derived[p] = &network{name: l.network, from: a.from, NetworkSettings: inventory.NetworkSettings{Prefix: p}}
+					derived[p] = &network{name: l.network, from: a.from, Prefix: p}
 				}
 			}
 		}
@@ -119,7 +119,7 @@ func (c *converter) addNetwork(n *network) *network {
 	if n.Prefix.Addr().Is6() && !strings.HasSuffix(name, "6") {
 		name += "6"
 	}
-	added := &network{from: n.from, NetworkSettings: inventory.NetworkSettings{Prefix: n.Prefix}}
+	added := &network{from: n.from, Prefix: n.Prefix}
 	added.name = freeName(name, func(name string) bool {
 		return !slices.ContainsFunc(c.nets, func(known *network) bool { return strings.EqualFold(known.name, name) })
 	})

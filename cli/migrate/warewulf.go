@@ -22,7 +22,7 @@ type warewulf struct {
 }
 
 func readWarewulf(s *site, text []byte, o Options) {
-	w := &warewulf{yamlReader: yamlReader{site: s, budget: maxValues}, profiles: map[string]fields{}, unused: map[string]int{}, heads: o.Heads, usage: map[string]int{}}
+	w := &warewulf{site: s, budget: maxValues, profiles: map[string]fields{}, unused: map[string]int{}, heads: o.Heads, usage: map[string]int{}}
 	nodes := &yaml.Node{}
 	top := w.parse(text)
 	if !warewulfKey.Match(text) {

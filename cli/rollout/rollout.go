@@ -172,7 +172,7 @@ func (r *rollout) begin(ctx context.Context, selection string) error {
 		return err
 	}
 	for _, d := range all {
-		n := &node{Result: Result{Node: d.State.Name, State: Pending, From: d.State.Version}}
+		n := &node{Node: d.State.Name, State: Pending, From: d.State.Version}
 		n.wasOverruled = r.Overrule && d.Standing.Failure != ""
 		r.nodes = append(r.nodes, n)
 		r.byName[n.Node] = n

@@ -48,7 +48,7 @@ func newSite(nodes int) *site {
 	s := &site{faults: map[string]string{}, begin: time.Now()}
 	for i := range nodes {
 		state := state.NodeState{Name: fmt.Sprint("n", i+1), State: state.Up, Up: true, Stage: plan.StageSuccess, Version: "old", Reported: s.begin.Add(-time.Hour)}
-		s.machines = append(s.machines, &machine{Deployment: api.Deployment{State: state, BMC: true}})
+		s.machines = append(s.machines, &machine{State: state, BMC: true})
 	}
 	s.want("new")
 	return s

@@ -111,7 +111,7 @@ func (w *world) promote(version string) {
 	w.locked(func() {
 		w.changes++
 		w.epoch++
-		_ = w.try(inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: version}}) // it may be deleted or rolled back
+		_ = w.try(inventory.PromoteVersion{OSImage: "compute", Version: version}) // it may be deleted or rolled back
 	})
 }
 

@@ -176,7 +176,7 @@ func (w *world) logf(format string, args ...any) {
 }
 
 func (w *world) try(c inventory.Command) error {
-	data, err := inventory.Envelope{Version: inventory.FormatVersion, Asker: inventory.Asker{By: "eva"}, At: time.Now(), Command: c}.Encode()
+	data, err := inventory.Envelope{Version: inventory.FormatVersion, By: "eva", At: time.Now(), Command: c}.Encode()
 	if err != nil {
 		return err
 	}

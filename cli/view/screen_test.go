@@ -86,8 +86,8 @@ func TestScreens(t *testing.T) {
 	port, comment := "17", "new board\x1b[31m"
 	n := api.Node{
 		Name: "node017", Group: "compute", MAC: "52:54:00:00:00:11", Switch: "sw01", OSImage: "compute", OSImageVersion: "8facd5aaaaaaaaaa",
-		Interfaces:   map[string]inventory.Addresses{"BOOTIF": {V4: netip.MustParseAddr("10.30.0.17")}, "BMC": {V4: netip.MustParseAddr("10.31.0.17")}, "ib0": {}},
-		NodeSettings: inventory.NodeSettings{Port: &port, Tags: []string{"rack1", "gpu"}, Comment: &comment},
+		Interfaces: map[string]inventory.Addresses{"BOOTIF": {V4: netip.MustParseAddr("10.30.0.17")}, "BMC": {V4: netip.MustParseAddr("10.31.0.17")}, "ib0": {}},
+		Port:       &port, Tags: []string{"rack1", "gpu"}, Comment: &comment,
 		Status: &api.Status{
 			Stage: "install.postscript", Failed: true, Time: created.Add(-time.Minute), Head: "h2", Message: "+ grub2-install\nno such \x1b[2Jfile\n",
 			Problems: []string{"the BMC is not set up: no answer"},

@@ -90,11 +90,11 @@ func TestYAMLFormat(t *testing.T) {
 	doc := inventory.Document{
 		Luna: 1,
 		Groups: inventory.Objects[inventory.GroupSpec]{"compute": inventory.Given(inventory.GroupSpec{
-			Interfaces:    map[string]*inventory.Patch[inventory.InterfaceSpec]{"eth0": &eth0, "BOOTIF": &bootIF},
-			GroupSettings: inventory.GroupSettings{PartScript: &text},
+			Interfaces: map[string]*inventory.Patch[inventory.InterfaceSpec]{"eth0": &eth0, "BOOTIF": &bootIF},
+			PartScript: &text,
 		}, "comment")},
 		Nodes: inventory.Objects[inventory.NodeSpec]{"n1": inventory.Given(inventory.NodeSpec{
-			NodeSettings: inventory.NodeSettings{Tags: []string{"gpu", "1"}, Port: new("007")},
+			Tags: []string{"gpu", "1"}, Port: new("007"),
 		}, "localboot")},
 	}
 	var b strings.Builder

@@ -59,7 +59,7 @@ func (c *Blocks) Append(b Block) {
 
 // Save writes the index of the new artifact, after the store has committed it with the hash sum.
 func (c *Blocks) Save(sum string) {
-	all := group{record: record{frames: c.written}}
+	all := group{frames: c.written}
 	c.files.save(c.image, sum, []group{all})
 }
 

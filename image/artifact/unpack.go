@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -230,8 +231,8 @@ func (u *unpacker) finish() error {
 			return err
 		}
 	}
-	for i := len(u.dirs) - 1; i >= 0; i-- {
-		hdr := u.dirs[i]
+	for _, hdr := range slices.Backward(u.dirs) {
+
 		dir, name, err := at.find(hdr.Name)
 		if err == nil {
 			err = u.setDir(dir, name, hdr)

@@ -11,7 +11,7 @@ import (
 // Imported finds what a container image lacks as the system of a node. The error is a missing kernel. If no pack follows,
 // the warnings include the error, and the findings of [Check] about init, masks and permissions.
 func Imported(dir string, hasKernel, noPack bool) (warnings []string, err error) {
-	c := checker{Image: Image{Tree: dir}, tree: tree(dir)}
+	c := checker{Tree: dir, tree: tree(dir)}
 	c.packages = packagesOf(c.tree)
 	if !hasKernel {
 		err = fmt.Errorf("the image has no kernel with modules, so nodes cannot boot it: install %s in the image, or use --no-pack and lchroot", c.packages.kernel)

@@ -29,7 +29,7 @@ func packagesOf(t tree) packages {
 	p := packages{init: "systemd", kernel: "kernel", allFirmware: "linux-firmware", selinux: "selinux-policy-targeted policycoreutils", selinuxOptions: "security=selinux"}
 	p.shim = "shim-{efi}"
 	p.grub = "grub2-efi-{efi}"
-	for _, id := range strings.Fields(setting(release, "ID") + " " + setting(release, "ID_LIKE")) {
+	for id := range strings.FieldsSeq(setting(release, "ID") + " " + setting(release, "ID_LIKE")) {
 		switch id {
 		case "debian":
 			p.allFirmware = "firmware-intel-misc"

@@ -97,7 +97,7 @@ func TestPlatforms(t *testing.T) {
 	for _, text := range []string{"unknown/unknown", "linux/" + runtime.GOARCH + "/v9", "linux/" + runtime.GOARCH, "linux/riscv64"} {
 		p, err := v1.ParsePlatform(text)
 		must(t, err)
-		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: imageOf(t, *p, "for="+text), Descriptor: v1.Descriptor{Platform: p}})
+		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: imageOf(t, *p, "for="+text), Platform: p})
 	}
 	source := push(t, registryHandler(t), index)
 	want, err := index.Digest()

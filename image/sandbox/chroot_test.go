@@ -339,8 +339,7 @@ func TestChrootLockIsSafe(t *testing.T) {
 		all.Go(func() {
 			for range 10 {
 				exit, err := sandbox.Chroot(t.Context(), sandbox.ChrootSpec{Tree: tree, Command: []string{"sh", "-c", "set -C; echo >/tmp/mark && busybox rm /tmp/mark"}})
-				var locked *sandbox.LockedError
-				if errors.As(err, &locked) {
+				if _, ok := errors.AsType[*sandbox.LockedError](err); ok {
 					continue
 				}
 				if err != nil || exit != 0 {

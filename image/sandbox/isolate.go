@@ -144,7 +144,7 @@ func enterRoot(dir string) error {
 
 // dropCapabilities drops the capabilities of this thread and its future children, except buildCapabilities.
 func dropCapabilities() error {
-	for c := uintptr(0); c < 64; c++ {
+	for c := range uintptr(64) {
 		if slices.Contains(buildCapabilities, c) {
 			continue
 		}

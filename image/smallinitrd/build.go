@@ -53,7 +53,7 @@ type builder struct {
 }
 
 func newBuilder(spec Spec) (_ *builder, err error) {
-	b := &builder{Spec: spec, compressor: compressor{withZstd: spec.Zstd}, files: map[string]kmod.File{}}
+	b := &builder{Spec: spec, withZstd: spec.Zstd, files: map[string]kmod.File{}}
 	for _, expression := range spec.OmitDrivers {
 		pattern, err := regexp.Compile(expression)
 		if err != nil {

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/clustervision/luna/installer/disks"
 )
 
 // system returns a tree with files.
@@ -14,7 +12,7 @@ func system(t *testing.T, files map[string]string) System {
 	t.Helper()
 	s := System{
 		Root: t.TempDir(), Kernel: "5.14", Options: `console=ttyS0 rootflags=size=1g dyndbg="file a +p" x=$y;z`,
-		Boot: disks.Boot{RootUUID: "R", BootUUID: "B", Arrays: []string{"1:2"}},
+		RootUUID: "R", BootUUID: "B", Arrays: []string{"1:2"},
 	}
 	for name, text := range files {
 		if err := s.write(name, text); err != nil {

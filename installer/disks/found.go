@@ -92,7 +92,7 @@ func (l *Layout) findSystem(p plan.Disks, disks []Disk, r *Refusal) bool {
 
 // addFound adds the volume that the disks of a finished installation have for a mount point.
 func (l *Layout) addFound(mount string) {
-	v := &volume{Volume: plan.Volume{Mount: mount}, key: mount, preserved: true}
+	v := &volume{Mount: mount, key: mount, preserved: true}
 	for _, t := range l.finishOrder() {
 		if part, ok := t.partitionOf(mount); ok && (v.members == nil || part.Content == v.members[0].partition().Content) {
 			v.members = append(v.members, member{t, part.Number, true})

@@ -32,7 +32,7 @@ func TestSeveralCards(t *testing.T) {
 	}
 	second, missing := net.HardwareAddr{0x52, 0x54, 0, 0, 0, 0x0b}, net.HardwareAddr{0x52, 0x54, 0, 0, 0, 0x0c}
 	nodetest.Cable(t)
-	must(netlink.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "head1"}, PeerName: "boot1", PeerHardwareAddr: second}))
+	must(netlink.LinkAdd(&netlink.Veth{Name: "head1", PeerName: "boot1", PeerHardwareAddr: second}))
 	must(netlink.LinkSetUp(link("head1")))
 	n := New(Config{Cards: []net.HardwareAddr{second, missing, nodetest.BootMAC}, Address: netip.MustParsePrefix("10.141.0.1/16")}, slog.Default())
 	uses := func(want, inactive string) {
@@ -83,8 +83,8 @@ func TestCardInABridge(t *testing.T) {
 		return
 	}
 	nodetest.Cable(t)
-	bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0", HardwareAddr: net.HardwareAddr{0x52, 0x54, 0, 0, 0, 0x0b}}}
-	card := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "boot0"}}
+	bridge := &netlink.Bridge{Name: "br0", HardwareAddr: net.HardwareAddr{0x52, 0x54, 0, 0, 0, 0x0b}}
+	card := &netlink.Veth{Name: "boot0"}
 	if err := errors.Join(netlink.LinkAdd(bridge), netlink.LinkSetMaster(card, bridge)); err != nil {
 		t.Fatal(err)
 	}

@@ -177,7 +177,7 @@ func TestWithMAC(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return &netlink.Dummy{LinkAttrs: netlink.LinkAttrs{Name: name, HardwareAddr: mac}}
+		return &netlink.Dummy{Name: name, HardwareAddr: mac}
 	}
 	links := []netlink.Link{
 		link("eth0", "52:54:00:00:00:01"),

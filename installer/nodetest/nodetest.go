@@ -119,8 +119,8 @@ const HeadPort = "10.141.255.254:7050"
 func Cable(t *testing.T) (node netlink.Link) {
 	t.Helper()
 	veth := &netlink.Veth{
-		LinkAttrs: netlink.LinkAttrs{Name: "head0", HardwareAddr: net.HardwareAddr{0x52, 0x54, 0, 0, 0, 0xff}},
-		PeerName:  "boot0", PeerHardwareAddr: BootMAC,
+		Name: "head0", HardwareAddr: net.HardwareAddr{0x52, 0x54, 0, 0, 0, 0xff},
+		PeerName: "boot0", PeerHardwareAddr: BootMAC,
 	}
 	if err := netlink.LinkAdd(veth); err != nil {
 		t.Fatalf("make a cable: %v", err)

@@ -92,7 +92,7 @@ func parseElement(e string) ([]part, error) {
 		}
 		inside, after, _ := strings.Cut(rest, "]")
 		var p part
-		for _, r := range strings.Split(inside, ",") {
+		for r := range strings.SplitSeq(inside, ",") {
 			n, err := parseRange(r)
 			if err != nil {
 				return nil, err

@@ -74,12 +74,12 @@ func hasSameStage(known *inventory.Status, report inventory.Status) bool {
 
 // SwitchOff returns the records for a node that an administrator has switched off.
 func SwitchOff(n *inventory.Node, at time.Time) []inventory.NodeStatus {
-	return []inventory.NodeStatus{{Name: n.Name, Status: inventory.Status{Off: true, UpSince: at}}}
+	return []inventory.NodeStatus{{Name: n.Name, Off: true, UpSince: at}}
 }
 
 // Shutdown returns the records for a node whose system has the request to shut down.
 func Shutdown(n *inventory.Node, at time.Time) []inventory.NodeStatus {
-	return []inventory.NodeStatus{{Name: n.Name, Status: inventory.Status{Shutdown: at}}}
+	return []inventory.NodeStatus{{Name: n.Name, Shutdown: at}}
 }
 
 // Restart is an intended start or restart of a node, through its BMC or over SSH.

@@ -14,7 +14,7 @@ func manyNodes(count int, content string) *inventory.Inventory {
 	tx := inventory.Empty().Begin()
 	tx.Put(&inventory.Group{ID: 1, Name: "g0"})
 	tx.Put(&inventory.Group{ID: 2, Name: "g1"})
-	tx.Put(&inventory.File{ID: 3, Name: "/f", FileSettings: inventory.FileSettings{Content: content, Template: true}})
+	tx.Put(&inventory.File{ID: 3, Name: "/f", Content: content, Template: true})
 	for i := range count {
 		tx.Put(&inventory.Node{ID: inventory.ID(10 + i), Name: fmt.Sprint("n", i), Group: inventory.ID(1 + i%2)})
 	}

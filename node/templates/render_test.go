@@ -59,7 +59,7 @@ func cluster(tb testing.TB) *fsm.Machine {
 }
 
 func templateFile(text string) *inventory.File {
-	return &inventory.File{Name: "/f", FileSettings: inventory.FileSettings{Content: text, Template: true}}
+	return &inventory.File{Name: "/f", Content: text, Template: true}
 }
 
 func content(r *Renderer, f *inventory.File, node string) string {
@@ -205,7 +205,7 @@ func TestSetup(t *testing.T) {
 	if !slices.Equal(problems, want) || !slices.Equal(setup.Unrendered, []string{"/b", "/x3"}) {
 		t.Errorf("unrendered %q: %q", setup.Unrendered, problems)
 	}
-	store(t, m, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n2", Status: inventory.Status{Stage: "boot.request"}}}})
+	store(t, m, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n2", Stage: "boot.request"}}})
 	if cache.For(m.View()) != r {
 		t.Error("a report of a node has emptied the cache")
 	}

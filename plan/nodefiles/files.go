@@ -95,7 +95,7 @@ func (r *run) writeFile(f plan.File, p string, previews filePreviews) error {
 
 // wanted returns a file with the numbers of its owner.
 func (r *run) wanted(f plan.File, p string) (Put, error) {
-	want := Put{Path: p, Info: Info{Kind: Regular, Mode: f.Mode}, Content: f.Content}
+	want := Put{Path: p, Kind: Regular, Mode: f.Mode, Content: f.Content}
 	if f.Link != "" {
 		want.Kind = Link
 		want.Mode = 0o777

@@ -77,7 +77,7 @@ func (r *record) write(d *disk) error {
 		return d.remove(p)
 	}
 	if err = r.makeDir(d); err == nil {
-		err = d.put(Put{Path: p, Info: Info{Kind: Regular, Mode: 0o600}, Content: data})
+		err = d.put(Put{Path: p, Kind: Regular, Mode: 0o600, Content: data})
 	}
 	if err == nil {
 		r.stored = string(data)
@@ -88,7 +88,7 @@ func (r *record) write(d *disk) error {
 func (r *record) makeDir(d *disk) error {
 	switch info := d.stat(r.dir); {
 	case info.Kind == Missing:
-		return d.put(Put{Path: r.dir, Info: Info{Kind: Directory, Mode: 0o700}})
+		return d.put(Put{Path: r.dir, Kind: Directory, Mode: 0o700})
 	case info.Mode&0o077 != 0:
 		return fmt.Errorf("users can enter %s: set its mode to 0700", r.dir)
 	}

@@ -33,7 +33,7 @@ func (l *Ledger) admit(r TurnRequest) Turns {
 	r.Wishes = l.dueWishes(r)
 	// A node goes back to the last good version only if no canary can try the failed version again, which may still pass.
 	for _, goesBack := range []bool{false, true} {
-		for v := repeatAnswer; v < refuse; v++ {
+		for v := range refuse {
 			if turns := l.grantAll(r, v, goesBack); turns != nil {
 				return Turns{Turns: turns}
 			}

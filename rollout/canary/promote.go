@@ -65,7 +65,7 @@ func (v *View) describeAim(s *Standing, n *inventory.Node, f Facts) {
 	if err != nil {
 		return
 	}
-	s.Kept = inventory.KeptVersion{GroupVersion: inventory.GroupVersion{Group: g.ID, Version: target.ID}, Draft: v.inv.IsDraft(target, g.ID)}
+	s.Kept = inventory.KeptVersion{Group: g.ID, Version: target.ID, Draft: v.inv.IsDraft(target, g.ID)}
 	runs, exists := v.inv.Version(f.State.Version)
 	if !exists || runs.Image != target.Image || runs.Compare(target) <= 0 {
 		return

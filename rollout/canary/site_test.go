@@ -75,7 +75,7 @@ func (s *site) try(c inventory.Command) error {
 	if err != nil {
 		return err
 	}
-	data, err := inventory.Envelope{Version: s.format, Asker: inventory.Asker{By: "eva"}, At: s.now, Command: c}.Encode()
+	data, err := inventory.Envelope{Version: s.format, By: "eva", At: s.now, Command: c}.Encode()
 	if err != nil {
 		return err
 	}

@@ -231,8 +231,7 @@ func changed(results []result) []string {
 
 // exitCode returns the exit code of a command.
 func exitCode(err error) int {
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return exit.ExitCode()
 	}
 	return 0

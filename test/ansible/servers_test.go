@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -103,9 +104,7 @@ func (s *servers) write(version string) (path string) {
 			continue
 		}
 		vars := map[string]any{"ansible_host": v.addr, "luna_bind": v.addr}
-		for name, value := range v.vars {
-			vars[name] = value
-		}
+		maps.Copy(vars, v.vars)
 		hosts[v.name] = vars
 	}
 	vars := map[string]any{
@@ -114,9 +113,7 @@ func (s *servers) write(version string) (path string) {
 		"ansible_ssh_private_key_file": s.all[0].SSHKey(),
 		"ansible_ssh_common_args":      "-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR",
 	}
-	for name, value := range s.inventory {
-		vars[name] = value
-	}
+	maps.Copy(vars, s.inventory)
 	b, err := json.Marshal(map[string]any{"luna_heads": map[string]any{"hosts": hosts, "vars": vars}})
 	must(s, err)
 	path = filepath.Join(s.dir, "hosts.yml") // JSON is valid YAML

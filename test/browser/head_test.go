@@ -103,13 +103,11 @@ func (h *fakeHead) fill(t testing.TB) {
 		h.do(t, kit.AddNodes{Group: "compute", Names: names, Tags: []string{fmt.Sprintf("rack%d", rack+1)}})
 	}
 	for i, stage := range []string{"boot.address", "boot.request", "install.request", "install.partscript", "install.download", "install.setnet", "install.success"} {
-		h.do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: nameOf(1), Status: inventory.Status{
-			Stage: stage, Time: h.start.Add(time.Duration(i*i) * time.Second), Head: "h1", Version: "8facd5a91b3c0e77",
-		}}}})
+		h.do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: nameOf(1),
+			Stage: stage, Time: h.start.Add(time.Duration(i*i) * time.Second), Head: "h1", Version: "8facd5a91b3c0e77"}}})
 	}
-	h.do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: nameOf(181), Status: inventory.Status{
-		Stage: "install.partscript", Time: h.start, Head: "h1", Failed: true, Message: h.failure,
-	}}}})
+	h.do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: nameOf(181),
+		Stage: "install.partscript", Time: h.start, Head: "h1", Failed: true, Message: h.failure}}})
 	h.fillDetails(t)
 }
 
@@ -122,10 +120,9 @@ func (h *fakeHead) fillDetails(t testing.TB) {
 		if n.Name == nameOf(1) {
 			slots = slots[:3]
 		}
-		report.Hardware = append(report.Hardware, inventory.HardwareRecord{Node: n.ID, MAC: n.MAC, Since: h.start, Hardware: plan.Hardware{
+		report.Hardware = append(report.Hardware, inventory.HardwareRecord{Node: n.ID, MAC: n.MAC, Since: h.start,
 			Arch: "amd64", Model: "Supermicro SYS-120U", BIOS: "1.4", CPU: "Xeon Gold 6338", Sockets: 2, Cores: 64, Threads: 128, MemoryMiB: int64(len(slots)) << 16,
-			DIMMs: []plan.HardwarePart{{Count: len(slots), Name: "DDR4", Size: 64 << 30, Places: slots}},
-		}})
+			DIMMs: []plan.HardwarePart{{Count: len(slots), Name: "DDR4", Size: 64 << 30, Places: slots}}})
 	}
 	h.do(t, report)
 	h.do(t, inventory.Apply{Mode: inventory.ModeAdd, Document: inventory.Document{Luna: inventory.DocumentVersion, Files: inventory.Objects[inventory.FileSettings]{
@@ -148,7 +145,7 @@ func (h *fakeHead) do(t testing.TB, c inventory.Command) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := inventory.Envelope{Asker: inventory.Asker{By: "root"}, At: h.start, Command: c}.Encode()
+	b, err := inventory.Envelope{By: "root", At: h.start, Command: c}.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ func TestStagedImage(t *testing.T) {
 		h.do(t, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v})
 	}
 	gpu, _ := h.View().Group("gpu")
-	h.do(t, inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: second, Except: []inventory.ID{gpu.ID}}})
+	h.do(t, inventory.PromoteVersion{OSImage: "compute", Version: second, Except: []inventory.ID{gpu.ID}})
 
 	b := open(t, h.link(t))
 	b.wait(t, views[0].shown)
@@ -54,7 +54,7 @@ func TestStagedImage(t *testing.T) {
 		t.Error("a long comment makes the table wider than the window")
 	}
 
-	h.do(t, inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: third}})
+	h.do(t, inventory.PromoteVersion{OSImage: "compute", Version: third})
 	b.do(t, chromedp.Reload())
 	b.wait(t, `document.querySelector("main table")?.innerText.includes("compute,gpu")`)
 	expect("State", "promoted: nodes of group compute,gpu boot this version", "was promoted", "was promoted")

@@ -54,7 +54,7 @@ var bootChecks = []check{
 				d.Errorf("the menu has no %s", want)
 			}
 		}
-		for _, key := range strings.Fields("a l e s c r x") {
+		for key := range strings.FieldsSeq("a l e s c r x") {
 			if !regexp.MustCompile(`(?m)^item .*--key ` + key + ` `).MatchString(menu) {
 				d.Errorf("the menu has no item with the key %s:\n%s", key, menu)
 			}

@@ -74,7 +74,7 @@ var clusterChecks = []check{
 		d.ok("luna node show node001", "luna cluster delete --force")
 		d.fails(255, "ERROR:luna.cluster:Object 'general' of type 'cluster' does not exist\n", "luna cluster show")
 		d.ok("luna cluster init --frontend_address 10.30.255.254 --path $P --user root")
-		for _, object := range strings.Fields("network osimage bmcsetup group node switch otherdev") {
+		for object := range strings.FieldsSeq("network osimage bmcsetup group node switch otherdev") {
 			if rows := readTableOrNone(d, d.ok("luna "+object+" list")); len(rows) > 0 {
 				d.Errorf("there are still %ss: %q", object, rows)
 			}

@@ -208,7 +208,7 @@ var errorChecks = []check{
 			d.prints(d.ok("luna "+object), "luna "+object+" -o table")
 			d.has("luna "+object+" -o yaml", "comment: null\n")
 		}
-		for _, list := range strings.Fields("network osimage bmcsetup group node switch otherdev") {
+		for list := range strings.FieldsSeq("network osimage bmcsetup group node switch otherdev") {
 			if got := decode[[]map[string]any](d, "luna "+list+" list -o json"); len(got) == 0 {
 				d.Errorf("luna %s list -o json is empty", list)
 			}

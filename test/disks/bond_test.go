@@ -70,7 +70,7 @@ func TestDisksWithEitherCard(t *testing.T) {
 	c.hasBond(m, "enp0s16")
 	m.expect(writeFiles)
 	entries := m.expect("efibootmgr")
-	for _, number := range strings.Split(regexp.MustCompile(`BootOrder: (\w+,\w+)`).FindStringSubmatch(entries)[1], ",") {
+	for number := range strings.SplitSeq(regexp.MustCompile(`BootOrder: (\w+,\w+)`).FindStringSubmatch(entries)[1], ",") {
 		if !regexp.MustCompile(`Boot` + number + `\* UEFI PXEv4`).MatchString(entries) {
 			t.Errorf("the boot order does not begin with both cards: entry %s", number)
 		}

@@ -152,7 +152,7 @@ func (c *Container) findLeader() int {
 	if err != nil {
 		return 0
 	}
-	for _, child := range strings.Fields(string(children)) {
+	for child := range strings.FieldsSeq(string(children)) {
 		program, err := os.Readlink(filepath.Join("/proc", child, "exe"))
 		if leader, bad := strconv.Atoi(child); err == nil && bad == nil && filepath.Base(program) == "systemd" {
 			return leader

@@ -35,7 +35,7 @@ func rpms(t *testing.T, dist string) {
 	shell(t, `rpm -qp --queryformat '%{POSTIN}\n' "$1" | sh -n; rpm -qp --queryformat '%{PREUN}\n' "$1" | sh -n
 		rpm -qp --queryformat '%{POSTUN}\n' "$1" | sh -n`, head)
 	// The directories of the system belong to different packages.
-	for _, line := range strings.Split(shell(t, `rpm -qpl "$1" "$2"`, head, client), "\n") {
+	for line := range strings.SplitSeq(shell(t, `rpm -qpl "$1" "$2"`, head, client), "\n") {
 		switch line {
 		case "/usr", "/usr/bin", "/usr/lib", "/usr/share", "/usr/lib/systemd/system", "/etc", "/usr/share/man/man1":
 			t.Errorf("the packages own %s", line)

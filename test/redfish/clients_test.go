@@ -16,7 +16,7 @@ func simulator(t *testing.T) *redfishsim.Sim {
 	t.Helper()
 	return redfishsim.Start(t, netip.MustParseAddrPort("127.0.0.1:0"), redfishsim.Config{
 		User: user, Password: password, Serial: "SN-1", Ports: []redfishsim.Port{{ID: "1", MAC: "52:54:00:00:00:01", Up: true}},
-		Quirks: redfishsim.Quirks{LED: []string{"Lit"}},
+		LED: []string{"Lit"},
 	})
 }
 

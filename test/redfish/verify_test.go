@@ -92,9 +92,9 @@ func TestDiscardedAccountChanges(t *testing.T) {
 	t.Parallel()
 	r := newRack(t, "rfdrop", 1, "node[001-004]")
 	honest := r.delivered(0, redfishsim.Config{})
-	r.delivered(1, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Discards: "Enabled"}})
-	r.delivered(2, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{AdmitsDisabled: true}})
-	r.delivered(3, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Types: "Redfish IPMI", Discards: "AccountTypes"}})
+	r.delivered(1, redfishsim.Config{Discards: "Enabled"})
+	r.delivered(2, redfishsim.Config{AdmitsDisabled: true})
+	r.delivered(3, redfishsim.Config{Types: "Redfish IPMI", Discards: "AccountTypes"})
 	r.ok(0, r.sheet(nil))
 	r.fails(0, "luna node bmc node004 --setup --disable-factory", "AccountTypes [Redfish] instead of [Redfish IPMI]")
 	for _, note := range []string{"\n", " (not checked with a login)"} {
@@ -126,7 +126,7 @@ func TestRepeatedDisable(t *testing.T) {
 	r := newRack(t, "rftwice", 1, "node[001-003]")
 	r.ipmiBMC(0, nil)
 	r.ipmiBMC(1, &redfishsim.Config{})
-	r.ipmiBMC(2, &redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Demand: redfishsim.InSession}})
+	r.ipmiBMC(2, &redfishsim.Config{Demand: redfishsim.InSession})
 	r.ok(0, r.sheet(nil))
 	for range 2 {
 		r.ok(0, "luna node bmc %compute --setup --disable-factory", "user ADMIN disabled")
@@ -149,7 +149,7 @@ func TestMissingTypes(t *testing.T) {
 		r.Body = io.NopCloser(bytes.NewReader(text))
 		return false
 	}
-	s := r.delivered(0, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Types: "Redfish HostConsole"}, Intercept: discardTypes})
+	s := r.delivered(0, redfishsim.Config{Types: "Redfish HostConsole", Intercept: discardTypes})
 	keepsFailing := func(first string) {
 		t.Helper()
 		before := len(s.Written())

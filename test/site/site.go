@@ -202,8 +202,7 @@ func run(cmd *exec.Cmd, home, stdin string, args []string) (string, error) {
 	var out, errs bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &errs
 	err := cmd.Run()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = &Failure{args, exit.ExitCode(), errs.String()}
 	}
 	return strings.TrimSpace(out.String()), err

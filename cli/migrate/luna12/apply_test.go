@@ -41,7 +41,7 @@ func applied(tb testing.TB, doc inventory.Document) (*inventory.Inventory, error
 		if err := m.View().CheckRequest(c); err != nil {
 			return nil, err
 		}
-		e := inventory.Envelope{At: time.Unix(1, 0), Asker: inventory.Asker{By: "test"}, Command: c}
+		e := inventory.Envelope{At: time.Unix(1, 0), By: "test", Command: c}
 		b, err := e.Encode()
 		if err != nil {
 			tb.Fatal(err)
