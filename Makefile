@@ -118,7 +118,7 @@ release: ## build packages, source archive, Ansible collection and checksums in 
 
 generate: ## write the generated files: manual, API description, list of metrics, version and options of the Ansible modules
 	sed -i "s/^version: .*/version: $$(packaging/describe.sh number)/" ansible/galaxy.yml
-	$(GO) test ./cmd/luna ./api ./agent/metrics ./diagnosis ./inventory ./fsm -run 'TestManual|TestTheFile|TestStoredFields|TestReleasedLogs' -update
+	$(GO) test ./cmd/luna ./api ./agent/server ./agent/metrics ./diagnosis ./inventory ./fsm -run 'TestManual|TestTheFile|TestStoredFields|TestReleasedLogs' -update
 
 SITE ?= site
 

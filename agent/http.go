@@ -18,6 +18,7 @@ import (
 
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/membership"
+	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
@@ -67,8 +68,8 @@ type unjoined struct {
 	cfg *config.Config
 }
 
-// none has the remaining methods of api.Backend. An unjoined head never calls the methods of none.
-type none struct{ api.Backend }
+// none has the remaining methods of server.Backend. An unjoined head never calls the methods of none.
+type none struct{ server.Backend }
 
 // unjoinedRequests are the valid requests to an unjoined head.
 var unjoinedRequests = []string{
@@ -78,7 +79,7 @@ var unjoinedRequests = []string{
 
 // unjoinedHandler returns the API of an unjoined head.
 func unjoinedHandler(a *Agent) http.Handler {
-	h := api.Handler(unjoined{Lifecycle: a.lifecycle, cfg: &a.cfg}, a.cfg.Version, a.cfg.Logger, func(r *http.Request) api.Caller {
+	h := server.Handler(unjoined{Lifecycle: a.lifecycle, cfg: &a.cfg}, a.cfg.Version, a.cfg.Logger, func(r *http.Request) api.Caller {
 		return api.Caller{Name: a.User(r.Context()), From: a.cfg.Name, Role: api.RoleLocal}
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

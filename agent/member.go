@@ -27,6 +27,7 @@ import (
 	"github.com/clustervision/luna/agent/observe"
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/agent/redeploy"
+	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/agent/status"
 	"github.com/clustervision/luna/agent/switches"
 	"github.com/clustervision/luna/agent/web"
@@ -86,7 +87,7 @@ type backend struct {
 	recordAddresses func(context.Context)
 }
 
-var _ api.Backend = backend{}
+var _ server.Backend = backend{}
 
 // Machines returns the unknown machines with their switch ports.
 func (b backend) Machines(ctx context.Context) []api.Machine {
@@ -171,7 +172,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	b.Doctor = m.doctor
 	b.Explainer = why.New(b, m.mesh.Clocks.Now)
 
-	m.handler = api.Handler(b, cfg.Version, cfg.Logger, func(r *http.Request) api.Caller {
+	m.handler = server.Handler(b, cfg.Version, cfg.Logger, func(r *http.Request) api.Caller {
 		if user, ok := localUser(r.Context()); ok {
 			return api.Caller{Name: user, From: cfg.Name, Role: api.RoleLocal}
 		}

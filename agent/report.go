@@ -6,6 +6,7 @@ import (
 
 	"github.com/clustervision/luna/agent/hostlog"
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 )
@@ -19,7 +20,7 @@ type logs struct {
 	recent *hostlog.Recent
 }
 
-var _ api.ReportBackend = backend{}
+var _ server.ReportBackend = backend{}
 
 // HeadLog also asks a head that gossip does not reach, because the fault can be in gossip.
 func (l logs) HeadLog(ctx context.Context, h *inventory.Head) (api.HeadLog, error) {

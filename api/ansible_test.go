@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"strings"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/clustervision/luna/inventory"
 )
+
+var update = flag.Bool("update", false, "write the generated files anew")
 
 // TestTheFilesOfAnsible verifies that the generated files of the Ansible collection match the declarations of the
 // fields: the options of the modules and the documentation.

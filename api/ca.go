@@ -2,23 +2,7 @@ package api
 
 import (
 	"context"
-
-	"github.com/clustervision/luna/inventory"
 )
-
-func caRoute(s *server) {
-	on(s, RoleReader, "GET", "/v1/ca", "Show the CA certificates of the cluster in PEM", func(ctx context.Context, _ *none) (*body[string], error) {
-		cluster, ok := backend(ctx).View().Cluster()
-		if !ok {
-			return nil, inventory.NotFound("cluster", "general")
-		}
-		certificates := cluster.Secrets.CACert
-		for _, keys := range cluster.Secrets.Trust.Accepted() {
-			certificates += keys.CACert
-		}
-		return &body[string]{certificates}, nil
-	})
-}
 
 // CA returns the CA certificate of the cluster in PEM. During a key rotation, a second certificate follows.
 func (c *Client) CA(ctx context.Context) (string, error) {

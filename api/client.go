@@ -86,7 +86,7 @@ func (c *Client) request(ctx context.Context, method, path string, in any) (*htt
 		if strings.Contains(path, "?") {
 			sep = "&"
 		}
-		path += sep + dryRun + "=true"
+		path += sep + DryRunParameter + "=true"
 	}
 	req, err := http.NewRequestWithContext(ctx, method, c.Base+path, content)
 	if err != nil {
@@ -265,7 +265,7 @@ func (c *Client) MACs(ctx context.Context) ([]PortMAC, error) {
 
 // SwitchTables returns the tables of the switches that a remote head polls.
 func (c *Client) SwitchTables(ctx context.Context) (json.RawMessage, error) {
-	return fetch[json.RawMessage](ctx, c, "GET", switchTables, nil)
+	return fetch[json.RawMessage](ctx, c, "GET", PathSwitchTables, nil)
 }
 
 // OtherDevs lists the otherdevs.
@@ -374,12 +374,12 @@ func (c *Client) Join(ctx context.Context, r JoinRequest) error {
 
 // Admit asks a member to accept the local head as a new member.
 func (c *Client) Admit(ctx context.Context, r AdmitRequest) (AdmitReply, error) {
-	return fetch[AdmitReply](ctx, c, "POST", admissions, r)
+	return fetch[AdmitReply](ctx, c, "POST", PathAdmissions, r)
 }
 
 // Forward sends a command to the leader.
 func (c *Client) Forward(ctx context.Context, command []byte) (Applied, error) {
-	return fetch[Applied](ctx, c, "POST", commands, json.RawMessage(command))
+	return fetch[Applied](ctx, c, "POST", PathCommands, json.RawMessage(command))
 }
 
 // Kernels lists the kernels in the tree of an osimage on the head behind the client.
@@ -550,7 +550,7 @@ func (c *Client) Backup(ctx context.Context) ([]byte, error) {
 
 // Restore creates a cluster on the head behind the client from a backup.
 func (c *Client) Restore(ctx context.Context, backup []byte) (RestoreReply, error) {
-	return fetch[RestoreReply](ctx, c, "POST", restore, backup)
+	return fetch[RestoreReply](ctx, c, "POST", PathRestore, backup)
 }
 
 // RecoveryWarnings returns the side effects that [Client.Recover] would have on the disks of nodes.

@@ -1,4 +1,4 @@
-// Package api defines the HTTP API of a head: the types, the errors, a server ([Handler]) and a client ([Client]).
+// Package api defines the HTTP API of a head: the types, the errors and a client ([Client]). Package agent/server has the routes.
 // Administrators, programs and heads use the API over TLS, or over the local Unix socket.
 //
 // Objects are resources: GET /v1/nodes/node001. A name in a path can be a hostlist, as in node[001-003], where

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"net/http"
-	"strings"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -14,7 +12,7 @@ import (
 // Limits for the JSON in requests and answers. A small text can need much memory, because each JSON value takes up to
 // some hundred bytes. Therefore the number of values is also limited.
 const (
-	maxRequest  = 64 << 20  // bytes, without blanks between the values
+	MaxRequest  = 64 << 20  // bytes, without blanks between the values
 	maxIndented = 256 << 20 // bytes of a request with its blanks
 	maxValues   = 2_000_000
 	maxDepth    = 50
@@ -33,8 +31,8 @@ type amount struct {
 }
 
 var (
-	requestLimit  = amount{maxIndented, maxRequest, maxValues, maxDepth, math.MaxInt}
-	documentLimit = amount{maxIndented, maxRequest, maxDocumentValues, maxDepth, maxDocumentObjects}
+	requestLimit  = amount{maxIndented, MaxRequest, maxValues, maxDepth, math.MaxInt}
+	documentLimit = amount{maxIndented, MaxRequest, maxDocumentValues, maxDepth, maxDocumentObjects}
 	answerLimit   = amount{maxAnswer, maxAnswer, maxAnswerValues, maxDepth, math.MaxInt}
 )
 
@@ -118,20 +116,13 @@ func CompactDocument(name string, document []byte) ([]byte, error) {
 	return io.ReadAll(&limited{Reader: bytes.NewReader(document), subject: name, limit: documentLimit})
 }
 
-// limitRequest limits the JSON in the body of a request. role is the role of the caller.
-func limitRequest(r *http.Request, role Role) {
-	isJSON := r.URL.Path != restore && !strings.HasPrefix(r.URL.Path, uploads)
-	if !isJSON || role == RoleHead && strings.HasPrefix(r.URL.Path, commands) { // the sending head has already checked a command
-		return
-	}
+// LimitRequest limits the JSON in the body of a request to a path.
+func LimitRequest(path string, body io.Reader) io.Reader {
 	limit := requestLimit
-	if r.URL.Path == "/v1/document" {
+	if path == "/v1/document" {
 		limit = documentLimit
 	}
-	r.Body = struct {
-		io.Reader
-		io.Closer
-	}{&limited{Reader: r.Body, subject: "the request", limit: limit}, r.Body}
+	return &limited{Reader: body, subject: "the request", limit: limit}
 }
 
 // limitAnswer limits the JSON in the answer of a head.

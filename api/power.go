@@ -5,17 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"time"
-
-	"github.com/clustervision/luna/inventory"
 )
-
-// PowerBackend controls the BMCs of nodes.
-type PowerBackend interface {
-	// Power executes an operation on the BMCs of nodes, and returns the result of each node as an event. If only a
-	// remote head has an address in the network of the BMCs, Power forwards the request to the remote head. Without
-	// forward, the local head always sends the commands.
-	Power(ctx context.Context, nodes string, r PowerRequest, forward bool, progress func(JobEvent)) error
-}
 
 // PowerRequest is an operation on the BMCs of nodes.
 type PowerRequest struct {
@@ -59,57 +49,6 @@ type BMC struct {
 	Pending  bool   `json:"pending" doc:"the bmcsetup has a different login: the BMC gets the new login at the next boot of the node"`
 }
 
-// power registers the power operations: for operators, and for heads with a forwarded request.
-func (s *server) power() {
-	run := func(forward bool) func(context.Context, inventory.Asker, string, PowerRequest, func(JobEvent)) error {
-		return func(ctx context.Context, _ inventory.Asker, nodes string, r PowerRequest, progress func(JobEvent)) error {
-			if forward && r.Do == DoSetup {
-				return inventory.Errorf(inventory.KindInvalid, "node", nodes, "the operation setup needs the route /v1/nodes/{name}/bmc/setup, and the role admin")
-			}
-			return backend(ctx).Power(ctx, nodes, r, forward, progress)
-		}
-	}
-	job(s, RoleOperator, "/v1/nodes/{name}/power", "Switch nodes on or off through their BMCs, or show the power state", run(true))
-	job(s, RoleHead, commands+"/power/{name}", "Connect from this head to the BMCs of nodes", run(false))
-	s.bmcSetup()
-	on(s, RoleAdmin, "GET", "/v1/nodes/{name}/bmc", "Show user and password of the BMCs of nodes", func(ctx context.Context, in *struct {
-		Name    string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
-		Secrets bool   `query:"secrets" doc:"include the passwords"`
-	},
-	) (*body[[]BMC], error) {
-		inv := backend(ctx).View()
-		nodes, err := selectNodes(inv, "", in.Name)
-		if err != nil {
-			return nil, err
-		}
-		show := reveal(ctx, in.Secrets)
-		out := &body[[]BMC]{Body: make([]BMC, 0, len(nodes))}
-		for _, n := range nodes {
-			out.Body = append(out.Body, bmcOf(inv, n, show))
-		}
-		return out, nil
-	})
-}
-
-func bmcOf(inv *inventory.Inventory, n *inventory.Node, secrets bool) BMC {
-	b := BMC{Name: n.Name}
-	n = inv.BMCOwner(n)
-	if g, ok := inv.GroupByID(n.Group); ok {
-		i, _ := g.Interface(inventory.BMC)
-		if a := n.Interfaces[i.ID].Main(); a.IsValid() {
-			b.Address = a.String()
-		}
-	}
-	setup, _ := inv.SetupLogin(n)
-	login, known := inv.RecordedLogin(n)
-	if !known {
-		login = setup
-	}
-	b.User, b.Password, b.Known, b.Pending = login.User, login.Password, known, n.SetupBMC && !inv.SharesBMC(n) && login != setup
-	b.Password = masked(b.Password, secrets)
-	return b
-}
-
 // Power executes an operation on the BMCs of the selected nodes. The first event lists the nodes.
 func (c *Client) Power(ctx context.Context, nodes string, r PowerRequest, progress func(JobEvent)) error {
 	path := p("/v1/nodes/%s/power", nodes)
@@ -122,7 +61,7 @@ func (c *Client) Power(ctx context.Context, nodes string, r PowerRequest, progre
 
 // PowerThere is Power for requests between heads: the receiving head does not forward the request.
 func (c *Client) PowerThere(ctx context.Context, nodes string, r PowerRequest, progress func(JobEvent)) error {
-	_, err := c.job(ctx, p(commands+"/power/%s", nodes), r, progress)
+	_, err := c.job(ctx, p(PathCommands+"/power/%s", nodes), r, progress)
 	return err
 }
 

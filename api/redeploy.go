@@ -1,34 +1,18 @@
 package api
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"io"
 	"net/netip"
 	"net/url"
 	"strconv"
 	"time"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
 )
-
-// RedeployBackend has the operations of a head for luna node redeploy.
-type RedeployBackend interface {
-	// Deployments describes the nodes, without their states.
-	Deployments(inv *inventory.Inventory, nodes []*inventory.Node) []Deployment
-	// Kexec returns what a node needs to start its wanted version by kexec.
-	Kexec(n *inventory.Node) (Kexec, error)
-	// OpenBootFile opens the "kernel" or the "initrd" of a version. With a known card, the initrd is the small initrd.
-	OpenBootFile(v *inventory.ImageVersion, file, card string) (_ io.ReadCloser, size int64, _ error)
-	// RecordRestart records that an administrator has restarted a node without its BMC.
-	RecordRestart(ctx context.Context, n *inventory.Node, r Restart) error
-}
 
 // Deployment has the present and the wanted version of a node, and the ways to restart the node.
 type Deployment struct {
@@ -68,84 +52,6 @@ type Kexec struct {
 type Restart struct {
 	Reported time.Time `json:"reported,omitzero" doc:"field of the state of the node before the restart. If the node has reported since then, nothing is recorded"`
 	Kexec    string    `json:"kexec,omitempty" doc:"image version whose kernel starts by kexec; empty for a restart through the firmware"`
-}
-
-// redeployRoutes registers the steps of a redeployment. The client combines the steps, so the failure of a head does not end a rollout.
-func redeployRoutes(s *server) {
-	on(s, RoleOperator, "GET", "/v1/nodes/{name}/deployment", "Show what nodes run, and how to bring them to their target version", func(ctx context.Context, in *struct {
-		Name  string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
-		Kexec bool   `query:"kexec" doc:"the caller is going to use kexec, which needs the role admin"`
-		Turns bool   `query:"turns" doc:"the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system"`
-		Aim   string `query:"aim" doc:"the field aim of POST /v1/turns, as JSON. Without it, the target is the version of an ordinary boot"`
-	},
-	) (*body[[]Deployment], error) {
-		if c := caller(ctx); in.Kexec && c.Role < RoleAdmin { // before the first restart
-			return nil, denied(c, RoleAdmin)
-		}
-		var aim inventory.Aim
-		if err := json.Unmarshal([]byte(cmp.Or(in.Aim, "{}")), &aim); err != nil {
-			return nil, inventory.Errorf(inventory.KindInvalid, "node", "", "the parameter aim is not a valid JSON object: %v", err)
-		}
-		inv := backend(ctx).View().Aiming(aim)
-		nodes, err := selectNodes(inv, "", in.Name)
-		if err != nil {
-			return nil, err
-		}
-		all := backend(ctx).Deployments(inv, nodes)
-		backend(ctx).AddStandings(inv, all, in.Turns)
-		return &body[[]Deployment]{withStates(ctx, backend(ctx), all)}, nil
-	})
-	on(s, RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, in *named) (*body[Kexec], error) {
-		n, ok := backend(ctx).View().Node(in.Name)
-		if !ok {
-			return nil, inventory.NotFound("node", in.Name)
-		}
-		reveal(ctx, true)
-		k, err := backend(ctx).Kexec(n)
-		return &body[Kexec]{k}, err
-	})
-	on(s, RoleOperator, "POST", "/v1/nodes/{name}/restarts", "Record that a restart of a node is intended", func(ctx context.Context, in *change[Restart]) (*none, error) {
-		n, ok := backend(ctx).View().Node(in.Name)
-		if !ok {
-			return nil, inventory.NotFound("node", in.Name)
-		}
-		return &none{}, backend(ctx).RecordRestart(ctx, n, in.Body)
-	})
-	on(s, RoleAdmin, "GET", "/v1/versions/{name}/boot/{file}", "Download the kernel or the initrd of a version", func(ctx context.Context, in *struct {
-		Name string `path:"name"`
-		File string `path:"file" enum:"kernel,initrd"`
-		Card string `query:"card" doc:"network card for the small initrd, as in the iPXE setting busid; by default the complete initrd"`
-	},
-	) (*huma.StreamResponse, error) {
-		v, ok := backend(ctx).View().Version(in.Name)
-		if !ok {
-			return nil, inventory.NotFound("version", in.Name)
-		}
-		f, size, err := backend(ctx).OpenBootFile(v, in.File, in.Card)
-		if err != nil {
-			return nil, err
-		}
-		return &huma.StreamResponse{Body: func(ctx huma.Context) {
-			defer f.Close()
-			ctx.SetHeader("Content-Type", "application/octet-stream")
-			ctx.SetHeader("Content-Length", strconv.FormatInt(size, 10))
-			_, _ = io.Copy(ctx.BodyWriter(), f) // the client notices missing bytes
-		}}, nil
-	})
-}
-
-// withStates completes the field State, which has only the name of the node.
-func withStates(ctx context.Context, b Backend, all []Deployment) []Deployment {
-	names := make([]string, len(all))
-	at := map[string]int{}
-	for i, d := range all {
-		names[i] = d.State.Name
-		at[d.State.Name] = i
-	}
-	for _, state := range b.States(ctx, names) {
-		all[at[state.Name]].State = state
-	}
-	return all
 }
 
 // Deployments describes the selected nodes for a redeployment. With kexec, the caller needs the role for [Client.Kexec].

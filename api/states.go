@@ -7,38 +7,6 @@ import (
 	"github.com/clustervision/luna/node/state"
 )
 
-// BriefStatesBackend returns the states for lists of nodes.
-type BriefStatesBackend interface {
-	// BriefStates is like States, but leaves out the comparison of settings, which renders the templates of every node.
-	BriefStates(ctx context.Context, names []string) []state.NodeState
-}
-
-type statesQuery struct {
-	Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
-	Brief bool   `query:"brief" doc:"leave out the field settings, for which the head renders the templates of the nodes"`
-}
-
-func (s *server) states() {
-	on(s, RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *statesQuery) (*body[[]state.NodeState], error) {
-		states := backend(ctx).States
-		if in.Brief {
-			states = backend(ctx).BriefStates
-		}
-		if in.Names == "" {
-			return &body[[]state.NodeState]{states(ctx, nil)}, nil
-		}
-		nodes, err := selectNodes(backend(ctx).View(), "", in.Names)
-		if err != nil {
-			return nil, err
-		}
-		names := make([]string, 0, len(nodes))
-		for _, n := range nodes {
-			names = append(names, n.Name)
-		}
-		return &body[[]state.NodeState]{states(ctx, names)}, nil
-	})
-}
-
 // BriefStates is like [Client.States], but quicker, because the head can leave out the field Settings.
 func (c *Client) BriefStates(ctx context.Context, names string) ([]state.NodeState, error) {
 	return fetch[[]state.NodeState](ctx, c, "GET", "/v1/states?brief=true&names="+url.QueryEscape(names), nil)

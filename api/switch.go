@@ -4,13 +4,9 @@ import (
 	"context"
 	"fmt"
 	"strings"
-)
 
-// PortBackend compares the ports of nodes with the tables of the switches. A Backend can lack the method.
-type PortBackend interface {
-	// NodePorts returns the ports of the nodes at a switch.
-	NodePorts(ctx context.Context, name string) ([]NodePort, error)
-}
+	"github.com/clustervision/luna/inventory"
+)
 
 // NodePort is the port of a node as its switch shows the port.
 type NodePort struct {
@@ -37,17 +33,19 @@ func (p NodePort) Notice() string {
 	return ""
 }
 
-func (s *server) nodePorts() {
-	on(s, RoleReader, "GET", "/v1/switches/{name}/ports", "Compare the ports of the nodes at a switch with the table of the switch", func(ctx context.Context, in *struct {
-		Name string `path:"name" doc:"name of the switch"`
-	},
-	) (*body[[]NodePort], error) {
-		r, err := backend(ctx).NodePorts(ctx, in.Name)
-		return &body[[]NodePort]{r}, err
-	})
-}
-
 // NodePorts returns the ports of the nodes at a switch, if a head has the table of the switch.
 func (c *Client) NodePorts(ctx context.Context, name string) ([]NodePort, error) {
 	return fetch[[]NodePort](ctx, c, "GET", p("/v1/switches/%s/ports", name), nil)
+}
+
+// PortMAC is a MAC address on a port of a switch.
+type PortMAC struct {
+	Switch   string        `json:"switch" doc:"name of the switch"`
+	Port     int           `json:"port" doc:"number of the port in the bridge table"`
+	PortName string        `json:"portname" doc:"name of the port; the number if the switch has no name for the port"`
+	MAC      inventory.MAC `json:"mac"`
+	ConfPort bool          `json:"confport" doc:"the node with the MAC address is configured for the port"`
+	Node     string        `json:"node" doc:"name of the node with the MAC address; empty for other machines"`
+	Uplink   string        `json:"uplink,omitempty" doc:"reason why the port leads to another switch: the port of the machine is unknown then"`
+	Edge     *bool         `json:"edge,omitempty" doc:"whether the port is an edge port of the spanning tree (portfast); missing if the switch does not report it"`
 }

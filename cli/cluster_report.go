@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/agent/bugreport"
 	"github.com/clustervision/luna/agent/hostlog"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
@@ -91,7 +92,7 @@ func collectReport(ctx context.Context, a *app, s *session) (api.Report, error) 
 		if e := inventory.AsError(err); e.Kind == inventory.KindInvalid || e.Kind == inventory.KindNotFound && e.Object != "" && e.Object != "cluster" {
 			return r, err
 		}
-		r = s.ReducedReport(ctx, s.name)
+		r = bugreport.Reduced(ctx, s.Client, s.name)
 		lost = "logs, consoles and messages"
 	}
 	s.warn("the report lacks %s: %v", lost, err)

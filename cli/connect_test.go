@@ -27,6 +27,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -106,7 +107,7 @@ func (ca *testCA) serveTLS(t *testing.T, h *testHead) string {
 		}
 		return c
 	}
-	srv := httptest.NewUnstartedServer(api.Handler(h, "test", slog.New(slog.DiscardHandler), who))
+	srv := httptest.NewUnstartedServer(server.Handler(h, "test", slog.New(slog.DiscardHandler), who))
 	srv.Config.ErrorLog = log.New(io.Discard, "", 0) // the tests cause refused handshakes
 	srv.TLS = &tls.Config{
 		MinVersion: tls.VersionTLS13, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: pool,

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/clustervision/luna/agent/checks"
+	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/fsm"
@@ -28,7 +29,7 @@ import (
 
 // testHead is a head for tests: the real state machine and the real API, without Raft and without remote heads.
 type testHead struct {
-	api.Backend // methods that the tests do not call
+	server.Backend // methods that the tests do not call
 
 	machine *fsm.Machine
 
@@ -47,7 +48,7 @@ type testHead struct {
 	rotation int                 // the step of the rotation of the keys
 }
 
-var _ api.Backend = (*testHead)(nil)
+var _ server.Backend = (*testHead)(nil)
 
 // created is the time of all events in the tests.
 var created = time.Date(2026, 1, 2, 15, 4, 5, 0, time.UTC)
@@ -470,7 +471,7 @@ func (h *testHead) serve(t testing.TB) string {
 		t.Fatal(err)
 	}
 	root := func(*http.Request) api.Caller { return api.Caller{Name: "root", From: "h1", Role: api.RoleLocal} }
-	srv := &http.Server{Handler: api.Handler(h, "test", slog.New(slog.DiscardHandler), root), ReadHeaderTimeout: time.Minute}
+	srv := &http.Server{Handler: server.Handler(h, "test", slog.New(slog.DiscardHandler), root), ReadHeaderTimeout: time.Minute}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

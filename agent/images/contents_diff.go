@@ -14,8 +14,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-var _ api.ContentsBackend = (*Images)(nil)
-
 // DiffVersions compares two versions of an osimage. An empty ID selects the default.
 func (i *Images) DiffVersions(ctx context.Context, name, fromID, toID string, withPaths bool) (api.VersionDiff, error) {
 	from, to, err := versionsToCompare(i.mesh.View(), name, fromID, toID)

@@ -27,8 +27,6 @@ type Trees struct{ images *Images }
 // NewTrees returns the Trees of a head.
 func NewTrees(i *Images) Trees { return Trees{i} }
 
-var _ api.TreeBackend = Trees{}
-
 // ImportImage replaces the tree of an osimage with a container image or a tar file, and packs it. The tree and the inventory
 // change only after all other steps have succeeded.
 func (t Trees) ImportImage(ctx context.Context, by inventory.Asker, name string, r api.ImportImageRequest, progress func(api.JobEvent)) error {

@@ -86,7 +86,7 @@ func (i *Images) finish(ctx context.Context, by inventory.Asker, c inventory.Com
 	if err != nil {
 		return err
 	}
-	last.Phase, last.Written = api.JobDone, new(api.WrittenOf(i.mesh.View(), c, result))
+	last.Phase, last.Written = api.JobDone, new(checks.WrittenOf(i.mesh.View(), inventory.IntentOf(c), result))
 	last.Written.Warnings = append(last.Written.Warnings, erasures...)
 	progress(last)
 	return nil

@@ -211,7 +211,7 @@ func (j *treeJob) commit(ctx context.Context, origin origin.Origin, settings, pu
 			case err != nil:
 				return err
 			case last.Written == nil:
-				last.Written = new(api.WrittenOf(j.mesh.View(), c, result))
+				last.Written = new(checks.WrittenOf(j.mesh.View(), inventory.IntentOf(c), result))
 			}
 			last.Written.Warnings = append(last.Written.Warnings, erasures...)
 		}

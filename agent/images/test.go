@@ -11,8 +11,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-var _ api.TestBackend = (*Images)(nil)
-
 // TestImage boots a published version in a virtual machine.
 func (i *Images) TestImage(ctx context.Context, _ inventory.Asker, name string, r api.TestRequest, progress func(api.JobEvent)) error {
 	_ = i.mesh.CatchUp(ctx) // without a leader, the test has the settings that this head gives to nodes

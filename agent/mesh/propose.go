@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/clustervision/luna/agent/audit"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/inventory"
@@ -32,7 +33,7 @@ func (r *Replica) Propose(ctx context.Context, by inventory.Asker, c inventory.C
 	res, err := r.ProposeFormat(ctx, by, c, format)
 	if err == nil && res.Entry != 0 {
 		if e, ok := r.View().Entry(res.Entry); ok { // missing if the disk of the local head fails
-			api.LogChange(ctx, r.log, e)
+			audit.LogChange(ctx, r.log, e)
 		}
 	}
 	return res, err
@@ -83,7 +84,7 @@ func (r *Replica) ProposeFormat(ctx context.Context, by inventory.Asker, c inven
 		return applied.Result, nil
 	}
 	if err := r.waitApplied(ctx, applied.Index); errors.Is(err, errDisk) {
-		api.Stale(ctx, fmt.Sprintf("the change is made, but head '%s' does not have it yet: %v", r.name, err))
+		Stale(ctx, fmt.Sprintf("the change is made, but head '%s' does not have it yet: %v", r.name, err))
 	} else if err != nil {
 		return inventory.Result{}, inventory.Errorf(inventory.KindUnknown, "", "", "the change is made, but this head does not have it yet: %v", err)
 	}

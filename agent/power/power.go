@@ -70,7 +70,7 @@ func (p *Controller) once(ctx context.Context, nodes string, r api.PowerRequest,
 			return err
 		}
 	} else if err := p.mesh.Fresh(ctx); err != nil { // without a leader, the state of the local head decides
-		api.Stale(ctx, err.Error())
+		mesh.Stale(ctx, err.Error())
 	}
 	inv := p.mesh.View()
 	names, err := inv.SelectNodes(nodes)

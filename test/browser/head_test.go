@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/agent/web"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
@@ -42,7 +43,7 @@ const (
 // fakeHead is a head with 10,000 nodes: the real state machine, API and web page, without Raft and with invented observations.
 // It serves tests of the layout. The pictures of the manual come from real heads: see [TestPictures].
 type fakeHead struct {
-	api.Backend
+	server.Backend
 	page    *web.Page
 	machine *fsm.Machine
 	index   uint64
@@ -54,18 +55,18 @@ type fakeHead struct {
 // newHead starts a head that serves the page. Some nodes have failed with the given message.
 func newHead(t testing.TB, failure string) *fakeHead {
 	t.Helper()
-	server := httptest.NewUnstartedServer(nil)
-	h := &fakeHead{machine: fsm.New(), start: time.Now(), server: server, failure: failure}
-	server.EnableHTTP2 = true
+	srv := httptest.NewUnstartedServer(nil)
+	h := &fakeHead{machine: fsm.New(), start: time.Now(), server: srv, failure: failure}
+	srv.EnableHTTP2 = true
 	h.page = web.New(web.Options{
-		View: h.View, Now: time.Now, Address: server.Listener.Addr().String(), Leaf: func() *x509.Certificate { return server.Certificate() },
+		View: h.View, Now: time.Now, Address: srv.Listener.Addr().String(), Leaf: func() *x509.Certificate { return srv.Certificate() },
 	})
-	server.Config.Handler = h.page.Handler(api.Handler(h, "test", slog.New(slog.DiscardHandler), func(r *http.Request) api.Caller {
+	srv.Config.Handler = h.page.Handler(server.Handler(h, "test", slog.New(slog.DiscardHandler), func(r *http.Request) api.Caller {
 		c, _ := h.page.Caller(r)
 		return c
 	}))
-	server.StartTLS()
-	t.Cleanup(server.Close)
+	srv.StartTLS()
+	t.Cleanup(srv.Close)
 	h.fill(t)
 	return h
 }

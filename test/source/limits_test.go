@@ -61,7 +61,7 @@ func TestLimits(t *testing.T) {
 		}
 	}
 	for capacity, input := range map[string]string{
-		"inventory.maxInventoryBytes": "api.maxRequest", "inventory.maxInventoryValues": "api.maxDocumentValues", "inventory.maxInventoryObjects": "api.maxDocumentObjects",
+		"inventory.maxInventoryBytes": "api.MaxRequest", "inventory.maxInventoryValues": "api.maxDocumentValues", "inventory.maxInventoryObjects": "api.maxDocumentObjects",
 	} {
 		if listed[capacity] == 0 || listed[capacity] >= listed[input] {
 			t.Errorf("the page must list %s, with a lower value than %s", capacity, input)

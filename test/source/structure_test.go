@@ -51,7 +51,7 @@ var fences = map[string][]string{
 	"github.com/bougou/go-ipmi":        {"bmc"},
 	"github.com/stmcginnis/gofish":     {"bmc"},
 	"github.com/gosnmp/gosnmp":         {"agent/switches/discovery"},
-	"github.com/danielgtaylor/huma":    {"api"},
+	"github.com/danielgtaylor/huma":    {"agent/server"},
 	"github.com/miekg/dns":             {"dns"},
 	"github.com/prometheus/":           {"agent/metrics"},
 	"github.com/xuri/excelize":         {"cli/input"},

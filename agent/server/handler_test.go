@@ -1,0 +1,152 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+// emptyHead is a head before luna cluster init. The tests call no other methods of Backend.
+type emptyHead struct{ Backend }
+
+func (emptyHead) Fresh(context.Context) error { return nil }
+
+func (emptyHead) Prepare(context.Context, inventory.Command) (inventory.Command, error) {
+	return nil, inventory.NotFound("cluster", "general")
+}
+
+func (emptyHead) View() *inventory.Inventory { return inventory.Empty() }
+
+// TestClientReturnsErrorsOfHead verifies that the client returns the kind and the text of an error from the head.
+func TestClientReturnsErrorsOfHead(t *testing.T) {
+	role := api.RoleAdmin
+	srv := httptest.NewServer(Handler(emptyHead{}, "test", slog.New(slog.DiscardHandler), func(*http.Request) api.Caller { return api.Caller{Name: "eve", Role: role} }))
+	defer srv.Close()
+	c := &api.Client{HTTP: srv.Client(), Base: srv.URL}
+
+	_, err := c.Cluster(t.Context())
+	if e := inventory.AsError(err); e.Kind != inventory.KindNotFound || e.Error() != "Object 'general' of type 'cluster' does not exist" {
+		t.Errorf("cluster before init: %#v", e)
+	}
+	if _, err := c.Init(t.Context(), map[string]any{"frontend_address": "10.30.255.254"}); inventory.AsError(err).Kind != inventory.KindDenied {
+		t.Errorf("init from afar: %v", err)
+	}
+	role = api.RoleNobody
+	if _, err := c.Networks(t.Context()); inventory.AsError(err).Kind != inventory.KindDenied {
+		t.Errorf("without a certificate: %v", err)
+	}
+	role = api.RoleAdmin
+	resp, err := srv.Client().Post(srv.URL+"/v1/networks/n", "application/json", strings.NewReader(`{"network":"10.30.0.0/16","colour":1}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if err := errorIn(t, resp); !strings.Contains(err.Error(), "colour") {
+		t.Errorf("unknown member: %v", err)
+	}
+}
+
+func TestOpenAPIIsServed(t *testing.T) {
+	srv := httptest.NewServer(Handler(emptyHead{}, "test", slog.New(slog.DiscardHandler), func(*http.Request) api.Caller { return api.Caller{Name: "admin", Role: api.RoleAdmin} }))
+	defer srv.Close()
+	resp, err := srv.Client().Get(srv.URL + "/v1/openapi.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != 200 {
+		t.Fatalf("GET /v1/openapi.json: %s", resp.Status)
+	}
+}
+
+// errorIn decodes the error in an answer.
+func errorIn(t *testing.T, resp *http.Response) (e *inventory.Error) {
+	t.Helper()
+	if err := json.NewDecoder(resp.Body).Decode(&e); err != nil {
+		t.Fatal(err)
+	}
+	return e
+}
+
+// request sends a request to a head without an inventory, and returns the error.
+func request(t *testing.T, method, path, body string, header map[string]string) *inventory.Error {
+	t.Helper()
+	h := Handler(emptyHead{}, "test", slog.New(slog.DiscardHandler), func(*http.Request) api.Caller { return api.Caller{Name: "eve", Role: api.RoleAdmin} })
+	r := httptest.NewRequest(method, path, strings.NewReader(body))
+	r.Header.Set("Content-Type", "application/json")
+	for k, v := range header {
+		r.Header.Set(k, v)
+	}
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, r)
+	return errorIn(t, w.Result())
+}
+
+// TestRequestLimits verifies the limits for the size of a request, the number of JSON values and the length of
+// names.
+func TestRequestLimits(t *testing.T) {
+	const limit = "at most 64 MB and 2000000 values"
+	for name, tc := range map[string]struct{ method, path, body, want string }{
+		"many values":        {"POST", "/v1/groups/g", "[" + strings.Repeat("{},", 1_000_000) + "{}]", limit},
+		"many empty nodes":   {"POST", "/v1/document", `{"luna":1,"nodes":{` + strings.Repeat(`"a":{},`, 1_000_001) + `"a":{}}}`, "at most 300000 objects"},
+		"many tags":          {"POST", "/v1/document", `{"nodes":{"a":{"tags":[` + strings.Repeat("1,", 6_000_000), "at most 64 MB and 6000000 values"},
+		"deep lists":         {"POST", "/v1/groups/g", strings.Repeat("[", 51), "too deep: at most 50 levels"},
+		"blank in a number":  {"POST", "/v1/document", `{"luna":1,"cluster":{"replicas": 1  2}}`, "invalid character '2'"},
+		"a text full of '{'": {"POST", "/v1/document", `{"luna":1,"cluster":{"comment":"` + strings.Repeat("{", 2_000_001) + `"}}`, "does not exist"},
+		"a long name":        {"POST", "/v1/nodes/" + strings.Repeat("a", 60_000) + "[1-99999]", `{"group":"g"}`, "more than 63 characters"},
+	} {
+		if e := request(t, tc.method, tc.path, tc.body, nil); !strings.Contains(e.Text, tc.want) {
+			t.Errorf("%s: got %.200s, want %s", name, e.Text, tc.want)
+		}
+	}
+}
+
+// TestLastValueOfKeyCounts verifies that a request may repeat a key, as in all releases.
+func TestLastValueOfKeyCounts(t *testing.T) {
+	const repeated = `{"object":"colour","object":"node","name":"a","newname":"b"}`
+	const plain = `{"object":"node","name":"a","newname":"b"}`
+	got, want := request(t, "POST", "/v1/rename", repeated, nil), request(t, "POST", "/v1/rename", plain, nil)
+	if got.Text != want.Text || !strings.Contains(want.Text, "does not exist") {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// TestCrossSiteRequestsAreRefused verifies that web pages of foreign sites cannot use the API. A browser sends the
+// client certificate with the requests of every page.
+func TestCrossSiteRequestsAreRefused(t *testing.T) {
+	for site, refused := range map[string]bool{"cross-site": true, "same-origin": false} {
+		e := request(t, "POST", "/v1/log/1/undo", "", map[string]string{"Sec-Fetch-Site": site, "Content-Type": "text/plain"})
+		if (e.Kind == inventory.KindDenied) != refused {
+			t.Errorf("%s: %v", site, e)
+		}
+	}
+}
+
+// TestInvalidDocument verifies that the error names the object and the field.
+func TestInvalidDocument(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"luna":1,"nodes":{"node001":{"port":1}}}`:                       "node 'node001': field 'port': a text is needed, not a JSON number",
+		`{"luna":1,"nodes":{"a":{},"b":{"mac":"zz"}}}`:                    "node 'b': field 'mac': Invalid MAC address 'zz'",
+		`{"luna":1,"nodes":{"b":{"interfaces":{"BOOTIF":{"4":"10.1"}}}}}`: "node 'b': field 'interfaces': ",
+		`{"luna":1,"switches":{"sw1":{"colour":1}}}`:                      `switch 'sw1': unknown field "colour"`,
+		`{"luna":1,"groups":{"g":{"interfaces":[]}}}`:                     "group 'g': field 'interfaces': an object with fields is needed, not a JSON array",
+		`{"luna":1,"cluster":{"nodedigits":"3"}}`:                         "the input cannot be read: field 'nodedigits': a number is needed, not a JSON string",
+		`{"luna":1,"nodes":["a"]}`:                                        "nodes of the input: an object with fields is needed, not a JSON array",
+		`{"luna":1,"nodes":{"a":"x"}}`:                                    "node 'a': an object with fields is needed, not a JSON string",
+		`{"luna":"1"}`:                                                    "the input cannot be read: luna cannot be a JSON string",
+		`[]`:                                                              "the input cannot be read: a document cannot be a JSON array",
+		`{"luna":1,"colours":{}}`:                                         `the input cannot be read: unknown field "colours"`,
+		`{"luna":1`:                                                       "the input cannot be read: ",
+	} {
+		if err := readDocument([]byte(text), &inventory.Document{}); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", text, err, want)
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package server
+
+import (
+	"context"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+// PowerBackend controls the BMCs of nodes.
+type PowerBackend interface {
+	// Power executes an operation on the BMCs of nodes, and returns the result of each node as an event. If only a
+	// remote head has an address in the network of the BMCs, Power forwards the request to the remote head. Without
+	// forward, the local head always sends the commands.
+	Power(ctx context.Context, nodes string, r api.PowerRequest, forward bool, progress func(api.JobEvent)) error
+}
+
+// power registers the power operations: for operators, and for heads with a forwarded request.
+func (s *server) power() {
+	run := func(forward bool) func(context.Context, inventory.Asker, string, api.PowerRequest, func(api.JobEvent)) error {
+		return func(ctx context.Context, _ inventory.Asker, nodes string, r api.PowerRequest, progress func(api.JobEvent)) error {
+			if forward && r.Do == api.DoSetup {
+				return inventory.Errorf(inventory.KindInvalid, "node", nodes, "the operation setup needs the route /v1/nodes/{name}/bmc/setup, and the role admin")
+			}
+			return backend(ctx).Power(ctx, nodes, r, forward, progress)
+		}
+	}
+	job(s, api.RoleOperator, "/v1/nodes/{name}/power", "Switch nodes on or off through their BMCs, or show the power state", run(true))
+	job(s, api.RoleHead, api.PathCommands+"/power/{name}", "Connect from this head to the BMCs of nodes", run(false))
+	s.bmcSetup()
+	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/bmc", "Show user and password of the BMCs of nodes", func(ctx context.Context, in *struct {
+		Name    string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
+		Secrets bool   `query:"secrets" doc:"include the passwords"`
+	},
+	) (*body[[]api.BMC], error) {
+		inv := backend(ctx).View()
+		nodes, err := selectNodes(inv, "", in.Name)
+		if err != nil {
+			return nil, err
+		}
+		show := reveal(ctx, in.Secrets)
+		out := &body[[]api.BMC]{Body: make([]api.BMC, 0, len(nodes))}
+		for _, n := range nodes {
+			out.Body = append(out.Body, bmcOf(inv, n, show))
+		}
+		return out, nil
+	})
+}
+
+func bmcOf(inv *inventory.Inventory, n *inventory.Node, secrets bool) api.BMC {
+	b := api.BMC{Name: n.Name}
+	n = inv.BMCOwner(n)
+	if g, ok := inv.GroupByID(n.Group); ok {
+		i, _ := g.Interface(inventory.BMC)
+		if a := n.Interfaces[i.ID].Main(); a.IsValid() {
+			b.Address = a.String()
+		}
+	}
+	setup, _ := inv.SetupLogin(n)
+	login, known := inv.RecordedLogin(n)
+	if !known {
+		login = setup
+	}
+	b.User, b.Password, b.Known, b.Pending = login.User, login.Password, known, n.SetupBMC && !inv.SharesBMC(n) && login != setup
+	b.Password = masked(b.Password, secrets)
+	return b
+}

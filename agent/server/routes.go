@@ -1,0 +1,224 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"reflect"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+// clusterInput contains some settings of the cluster.
+type clusterInput struct {
+	RawBody json.RawMessage `contentType:"application/json"`
+}
+
+func (s *server) cluster() {
+	on(s, api.RoleReader, "GET", "/v1/cluster", "Show the cluster", func(ctx context.Context, _ *none) (*body[api.Cluster], error) {
+		c, err := clusterOf(backend(ctx).View())
+		return &body[api.Cluster]{c}, err
+	})
+	on(s, api.RoleLocal, "POST", "/v1/cluster", "Create a cluster with this head as the first member", func(ctx context.Context, in *clusterInput) (*body[api.InitReply], error) {
+		p, err := readPatch[inventory.ClusterSettings]("cluster", "general", in.RawBody)
+		if err != nil {
+			return nil, err
+		}
+		r, err := backend(ctx).Init(ctx, p)
+		return &body[api.InitReply]{r}, err
+	})
+	on(s, api.RoleAdmin, "PATCH", "/v1/cluster", "Change the cluster", func(ctx context.Context, in *clusterInput) (*body[api.Written], error) {
+		p, err := readPatch[inventory.ClusterSettings]("cluster", "general", in.RawBody)
+		if err != nil {
+			return nil, err
+		}
+		return s.write(ctx, inventory.Apply{Document: inventory.Document{Luna: inventory.DocumentVersion, Cluster: &p}, Mode: inventory.ModeChange})
+	})
+	describeBody[inventory.ClusterSettings](s, "/v1/cluster")
+	on(s, api.RoleAdmin, "DELETE", "/v1/cluster", "Delete the cluster; the heads stay connected", func(ctx context.Context, in *struct {
+		Force bool `query:"force" doc:"also delete all objects"`
+	},
+	) (*body[api.Written], error) {
+		return s.write(ctx, inventory.DeleteCluster{Force: in.Force})
+	})
+	on(s, api.RoleAdmin, "POST", "/v1/rename", "Rename an object", func(ctx context.Context, in *body[inventory.Rename]) (*body[api.Written], error) {
+		return s.write(ctx, in.Body)
+	})
+}
+
+func (s *server) credentials() {
+	on(s, api.RoleAdmin, "GET", "/v1/credentials", "List the credentials that are accepted", func(ctx context.Context, _ *none) (*body[[]api.Credential], error) {
+		inv := backend(ctx).View()
+		return collect(inv.Credentials(), credentialOf), nil
+	})
+	on(s, api.RoleLocal, "POST", "/v1/credentials/{name}", "Issue a credential", func(ctx context.Context, in *struct {
+		Name string `path:"name"`
+		api.CredentialRequest
+	},
+	) (*body[string], error) {
+		c, err := backend(ctx).IssueCredential(ctx, caller(ctx).Asker(), in.Name, in.CredentialRequest)
+		return &body[string]{c}, err
+	})
+	on(s, api.RoleLocal, "DELETE", "/v1/credentials/{name}", "Revoke all credentials of a name", func(ctx context.Context, in *named) (*body[api.Written], error) {
+		return s.write(ctx, inventory.RevokeCredential{Name: in.Name})
+	})
+}
+
+// named is an input with only a name in the path.
+type named struct {
+	Name string `path:"name"`
+}
+
+// change is an input with a name in the path and a body.
+type change[T any] struct {
+	Name string `path:"name"`
+	Body T
+}
+
+// SecretsQuery is an input with an option for secrets.
+type SecretsQuery struct {
+	Secrets bool `query:"secrets" doc:"include passwords, SNMP communities, secret files and scripts; needs the role admin"`
+}
+
+// namedSecrets is SecretsQuery for one object.
+type namedSecrets struct {
+	Name string `path:"name"`
+	SecretsQuery
+}
+
+// EditQuery contains the options of a change of objects.
+type EditQuery struct {
+	Increment bool `query:"increment" doc:"the address is for the first object, and each further object gets the next address"`
+	Force     bool `query:"force" doc:"for reservedips-: take the address from a node; the node gets the lowest free address"`
+}
+
+// edit is an input with the names of objects and some of their fields.
+type edit struct {
+	Name string `path:"name" doc:"name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"`
+	EditQuery
+	RawBody json.RawMessage `contentType:"application/json"`
+}
+
+// readPatch reads some fields of an object.
+func readPatch[T any](object, name string, b json.RawMessage) (p inventory.Patch[T], err error) {
+	if err := p.UnmarshalJSON(b); err != nil {
+		return p, inventory.Errorf(inventory.KindInvalid, object, name, "%v", err)
+	}
+	return p, nil
+}
+
+// describeBody adds the fields of an object to the OpenAPI description of the requests on a path. The library
+// cannot derive the fields, because the handlers read raw JSON.
+func describeBody[T any](s *server, path string) {
+	o := s.api.OpenAPI()
+	for _, op := range []*huma.Operation{o.Paths[path].Post, o.Paths[path].Patch} {
+		if op != nil && op.RequestBody != nil {
+			op.RequestBody.Content["application/json"].Schema = o.Components.Schemas.Schema(reflect.TypeFor[T](), true, "")
+		}
+	}
+}
+
+// readObjects registers the read operations for a type of objects. S is the type in the state, and W is the type in
+// answers.
+func readObjects[S, W any](s *server, object string, render func(*inventory.Inventory, *S) W) {
+	path := "/v1/" + inventory.SectionOf(object)
+	show := func(ctx context.Context, o any, secrets bool) W {
+		w := render(backend(ctx).View(), o.(*S))
+		if !reveal(ctx, secrets) {
+			inventory.Hide(&w)
+		}
+		return w
+	}
+	on(s, api.RoleReader, "GET", path, "List "+inventory.SectionOf(object), func(ctx context.Context, in *SecretsQuery) (*body[[]W], error) {
+		out := &body[[]W]{Body: []W{}}
+		for o := range backend(ctx).View().All(object) {
+			out.Body = append(out.Body, show(ctx, o, in.Secrets))
+		}
+		return out, nil
+	})
+	on(s, api.RoleReader, "GET", path+"/{name}", "Show one "+object, func(ctx context.Context, in *namedSecrets) (*body[W], error) {
+		o := backend(ctx).View().Named(object, in.Name)
+		if o == nil {
+			return nil, inventory.NotFound(object, in.Name)
+		}
+		return &body[W]{show(ctx, o, in.Secrets)}, nil
+	})
+}
+
+// writeObjects registers the operations to add, change and delete objects of a type. An operation changes either
+// all named objects or no object. T is the type in documents. Callers with a lower role than admin can change only
+// the listed fields.
+func writeObjects[T any](s *server, object string, role api.Role, fields ...string) {
+	section := inventory.SectionOf(object)
+	path := "/v1/" + section + "/{name}"
+	existing := func(ctx context.Context, names string) ([]string, error) {
+		if object == "node" {
+			return backend(ctx).View().SelectNodes(names)
+		}
+		return inventory.ExpandNames(object, names)
+	}
+	on(s, api.RoleAdmin, "POST", path, "Add "+section, func(ctx context.Context, in *edit) (*body[api.Written], error) {
+		names, err := inventory.ExpandNames(object, in.Name)
+		if err != nil {
+			return nil, err
+		}
+		p, err := readPatch[T](object, in.Name, in.RawBody)
+		if err != nil {
+			return nil, err
+		}
+		return apply(ctx, s, names, p, in.EditQuery, inventory.ModeAdd)
+	})
+	on(s, role, "PATCH", path, "Change "+section, func(ctx context.Context, in *edit) (*body[api.Written], error) {
+		p, err := readPatch[T](object, in.Name, in.RawBody)
+		if err != nil {
+			return nil, err
+		}
+		if c := caller(ctx); c.Role < api.RoleAdmin && slices.ContainsFunc(p.Names(), func(name string) bool { return !slices.Contains(fields, name) }) {
+			return nil, denied(c, api.RoleAdmin)
+		}
+		names, err := existing(ctx, in.Name)
+		if err != nil {
+			return nil, err
+		}
+		return apply(ctx, s, names, p, in.EditQuery, inventory.ModeChange)
+	})
+	describeBody[T](s, path)
+	on(s, api.RoleAdmin, "DELETE", path, "Delete "+section, func(ctx context.Context, in *named) (*body[api.Written], error) {
+		names, err := existing(ctx, in.Name)
+		if err != nil {
+			return nil, err
+		}
+		return apply(ctx, s, names, inventory.Patch[T]{}, EditQuery{}, inventory.ModeDelete)
+	})
+}
+
+func (s *server) objects() {
+	readObjects(s, "network", networkOf)
+	writeObjects[inventory.NetworkSettings](s, "network", api.RoleAdmin)
+	readObjects(s, "osimage", osimageOf)
+	writeObjects[inventory.OSImageSettings](s, "osimage", api.RoleAdmin)
+	readObjects(s, "bmcsetup", bmcsetupOf)
+	writeObjects[inventory.BMCSettings](s, "bmcsetup", api.RoleAdmin)
+	readObjects(s, "group", groupOf)
+	writeObjects[inventory.GroupSpec](s, "group", api.RoleAdmin)
+	readObjects(s, "switch", switchOf)
+	writeObjects[inventory.SwitchSpec](s, "switch", api.RoleAdmin)
+	readObjects(s, "otherdev", otherdevOf)
+	writeObjects[inventory.OtherDevSpec](s, "otherdev", api.RoleAdmin)
+	fileRoutes(s)
+	netbootRoutes(s)
+	s.nodes()
+	s.states()
+	writeObjects[inventory.NodeSpec](s, "node", api.RoleOperator, "localboot", "service", "maintenance")
+	on(s, api.RoleReader, "GET", "/v1/osimages/{name}/kernels", "List the kernels in an image directory on this head", func(ctx context.Context, in *named) (*body[[]string], error) {
+		k, err := backend(ctx).Kernels(in.Name)
+		return &body[[]string]{k}, err
+	})
+	versionRoutes(s)
+	contentsRoutes(s)
+	hardwareRoutes(s)
+	caRoute(s)
+}

@@ -1,0 +1,125 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/checks/erasure"
+	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
+	"github.com/clustervision/luna/plan"
+)
+
+// diskUse returns the state of the disks of a new node in the group, or "" without declared disks.
+func diskUse(g *inventory.Group) string {
+	if method.Root(g.GroupSettings) == plan.RootDisk {
+		return api.DisksInstall
+	}
+	if sets, _ := method.DiskSets(g.GroupSettings); sets != nil {
+		return api.DisksScratch
+	}
+	return ""
+}
+
+// disksOf returns the state of the disks of a node, or nil. use is the result of diskUse.
+func disksOf(inv *inventory.Inventory, n *inventory.Node, use string) *api.NodeDisks {
+	if use == "" {
+		return nil
+	}
+	order := inv.PendingReinstallation(n)
+	if inv.IsInstalled(n) {
+		use = api.DisksInstalled
+	} else if use == api.DisksInstall && order.Replaces() {
+		use = api.DisksReinstall
+	}
+	return &api.NodeDisks{State: use, Wipe: order.Wipe, EraseKept: order.EraseKept, Erase: order.Erase, Adopt: order.Adopt, EraseOthers: order.EraseOthers}
+}
+
+// diskRoutes registers the operations on declared disks.
+func diskRoutes(s *server) {
+	on(s, api.RoleOperator, "POST", "/v1/nodes/{name}/reinstall", "Reinstall nodes with a disk layout at their next boot", func(ctx context.Context, in *change[api.Reinstall]) (*body[api.Written], error) {
+		r := in.Body
+		if c := caller(ctx); r != (api.Reinstall{Cancel: r.Cancel}) && c.Role < api.RoleAdmin {
+			return nil, denied(c, api.RoleAdmin)
+		}
+		return orderDisks(ctx, s, in.Name, inventory.ReinstallNodes{
+			Wipe: r.Wipe, EraseOthers: r.EraseOthers, EraseKept: r.EraseKept, Erase: r.Erase, Adopt: r.Adopt, Cancel: r.Cancel,
+		})
+	})
+	on(s, api.RoleAdmin, "POST", "/v1/nodes/{name}/adopt", "Give nodes the installation and the preserved file systems on their disks at their next boot", func(ctx context.Context, in *change[api.Adoption]) (*body[api.Written], error) {
+		return orderDisks(ctx, s, in.Name, inventory.ReinstallNodes{Adopt: true, KeepSystem: true})
+	})
+}
+
+// orderDisks gives the order c to a selection of nodes.
+func orderDisks(ctx context.Context, s *server, selection string, c inventory.ReinstallNodes) (*body[api.Written], error) {
+	inv := backend(ctx).View()
+	nodes, err := selectNodes(inv, "", selection)
+	if err != nil {
+		return nil, err
+	}
+	hasDisks := map[inventory.ID]bool{}
+	for _, n := range nodes {
+		g, _ := inv.GroupByID(n.Group)
+		switch {
+		case c.Cancel, hasDisks[g.ID]:
+		case diskUse(g) != "":
+			hasDisks[g.ID] = true
+		case !method.HasForeignData(inv, g, n):
+			return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name,
+				"group '%s' of node '%s' has no disk layout, so each boot without localboot installs the node", g.Name, n.Name)
+		case !c.Wipe:
+			return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name, "node '%s': %s. To permit this, add --wipe", n.Name, released.ForeignData)
+		}
+		c.Nodes = append(c.Nodes, n.Name)
+	}
+	out, err := s.write(ctx, c)
+	if err != nil || len(nodes) == 0 {
+		return out, err
+	}
+	w := &out.Body
+	if !c.Cancel {
+		effect := erasure.Describe(c)
+		if len(hasDisks) == 0 {
+			effect = "the next boot of " + hostlist.Compress(c.Nodes) + " erases " + erasure.ErasedAfterNetboot
+		}
+		if w.Entry == 0 {
+			effect = "after this change, " + effect
+		}
+		w.Notice = strings.TrimSpace(effect + "\n" + w.Notice)
+	}
+	announce(w, erasure.Obstacles(inv, c, nodes), w.Changes != nil)
+	return out, nil
+}
+
+// recoveryWarnings returns how a recovery on the local head would change what the next boots erase.
+func recoveryWarnings(ctx context.Context, b Backend) ([]string, error) {
+	self, err := b.Self(ctx)
+	if err != nil {
+		return nil, err
+	}
+	now := b.View()
+	head, isMember := now.Head(self.Name)
+	if !isMember {
+		return nil, inventory.NotFound("head", self.Name)
+	}
+	result, _, then, err := b.Preview(caller(ctx).Asker(), inventory.AdoptCluster{Head: *head})
+	if then == nil {
+		return nil, cmp.Or(err, result.Into(nil))
+	}
+	return append([]string{}, erasure.Announce(now, then)...), nil
+}
+
+// announce adds warnings about the disks of nodes. Clients print no warnings of a dry run, so these become notices, too.
+func announce(w *api.Written, warnings []string, dry bool) {
+	w.Warnings = append(w.Warnings, warnings...)
+	if dry {
+		for _, text := range warnings {
+			w.Notice = strings.TrimSpace(w.Notice + "\nafter this change, " + text)
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/templates"
+)
+
+func fileOf(f *inventory.File) api.File {
+	out := api.File{Name: f.Name, FileSettings: f.FileSettings}
+	out.Scope, out.Path = inventory.SplitFileName(f.Name)
+	content, _ := f.Bytes() // a stored content is valid
+	out.Size = len(content)
+	return out
+}
+
+func accountOf(_ *inventory.Inventory, a *inventory.Account) api.Account {
+	out := api.Account{Name: a.Name, AccountSettings: a.AccountSettings}
+	if out.Members == nil {
+		out.Members = []string{}
+	}
+	return out
+}
+
+func fileRoutes(s *server) {
+	readObjects(s, "account", accountOf)
+	writeObjects[inventory.AccountSettings](s, "account", api.RoleAdmin)
+	on(s, api.RoleReader, "GET", "/v1/files", "List files", func(ctx context.Context, in *struct {
+		Node string `query:"node" doc:"only the files that this node gets"`
+		SecretsQuery
+	},
+	) (*body[[]api.File], error) {
+		files, _, err := filesFor(backend(ctx).View(), in.Node)
+		out := &body[[]api.File]{Body: make([]api.File, len(files))}
+		for i, f := range files {
+			out.Body[i] = hiddenFile(ctx, fileOf(f), in.Secrets)
+		}
+		return out, err
+	})
+	on(s, api.RoleReader, "GET", "/v1/files/{name}", "Show one file", func(ctx context.Context, in *struct {
+		Name string `path:"name" doc:"name of the file, with %2F for each slash"`
+		Node string `query:"node" doc:"the name is a path: show the file that this node gets there, with the rendered content"`
+		SecretsQuery
+	},
+	) (*body[api.File], error) {
+		f, err := findFile(backend(ctx).View(), &served(ctx).renderers, in.Name, in.Node)
+		return &body[api.File]{hiddenFile(ctx, f, in.Secrets)}, err
+	})
+	writeObjects[inventory.FileSettings](s, "file", api.RoleAdmin)
+}
+
+// hiddenFile returns a file with a masked content, if the file is secret and the caller gets no secrets.
+func hiddenFile(ctx context.Context, f api.File, secrets bool) api.File {
+	if !reveal(ctx, secrets) {
+		inventory.Hide(&f)
+	}
+	return f
+}
+
+// maskLaterSecrets masks the files in the rendered changes of a log entry that have become secret after the entry.
+func maskLaterSecrets(inv *inventory.Inventory, e *inventory.Entry, rendered []api.Change) {
+	if !e.Touches("file", "") {
+		return
+	}
+	secret := map[inventory.ID]bool{}
+	for later := range inv.Entries() {
+		if later.ID <= e.ID {
+			break
+		}
+		for _, c := range later.Changes {
+			if c.Object == "file" && bytes.Contains(slices.Concat(c.Before, c.After), []byte(`,"secret":true`)) { // a quote in a text has a backslash
+				secret[c.ID] = true
+			}
+		}
+	}
+	for i, c := range e.Changes {
+		if c.Object == "file" && secret[c.ID] {
+			was, is := inventory.MaskContents(c.Docs(inv, inv))
+			rendered[i].Before, rendered[i].After = encoded(was), encoded(is)
+		}
+	}
+}
+
+// filesFor returns the files of a node, or all files for "".
+func filesFor(inv *inventory.Inventory, node string) ([]*inventory.File, *inventory.Node, error) {
+	if node == "" {
+		return slices.Collect(inv.Files()), nil, nil
+	}
+	n, ok := inv.Node(node)
+	if !ok {
+		return nil, nil, inventory.NotFound("node", node)
+	}
+	return templates.FilesOf(inv, n), n, nil
+}
+
+// findFile returns a stored file, or with a node the rendered file at a path.
+func findFile(inv *inventory.Inventory, renderers *templates.Cache, name, node string) (api.File, error) {
+	if node == "" {
+		f, ok := inv.File(name)
+		if !ok {
+			return api.File{}, inventory.NotFound("file", name)
+		}
+		return fileOf(f), nil
+	}
+	files, n, err := filesFor(inv, node)
+	if err != nil {
+		return api.File{}, err
+	}
+	for _, f := range files {
+		if _, path := inventory.SplitFileName(f.Name); path != name && f.Name != name {
+			continue
+		}
+		content, err := renderers.For(inv).Content(f, n)
+		if err != nil {
+			return api.File{}, inventory.Errorf(inventory.KindRefused, "file", f.Name, "%v", err)
+		}
+		out := fileOf(f)
+		out.Content, out.Size = inventory.FileContent(content), len(content)
+		return out, nil
+	}
+	return api.File{}, inventory.Errorf(inventory.KindNotFound, "file", name, "node '%s' gets no file '%s': `luna file list --node %[1]s` lists its files", node, name)
+}

@@ -1,0 +1,112 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
+	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/rollout/canary"
+	"github.com/clustervision/luna/rollout/targets"
+)
+
+// versionRoutes registers the operations on the versions of osimages.
+func versionRoutes(s *server) {
+	on(s, api.RoleAdmin, "DELETE", "/v1/versions/{name}", "Delete a version of an osimage, unless nodes boot or run the version", func(ctx context.Context, in *named) (*body[api.Written], error) {
+		return s.write(ctx, inventory.DeleteVersion{Version: in.Name})
+	})
+	on(s, api.RoleAdmin, "POST", "/v1/osimages/{name}/rollback", "Let the nodes of an osimage boot an earlier version", func(ctx context.Context, in *struct {
+		Name string `path:"name"`
+		To   string `query:"to" doc:"ID of the version, or its beginning; by default the newest earlier version that has run and has not failed"`
+	},
+	) (*body[api.Written], error) {
+		before := backend(ctx).View()
+		r, err := inventory.RollbackOf(before, in.Name, in.To)
+		if err != nil {
+			return nil, err
+		}
+		out, err := s.write(ctx, r.Change())
+		if err == nil && (out.Body.Entry != 0 || len(out.Body.Changes) > 0) {
+			describeRollback(&out.Body, before, resultOf(ctx, r.Change()), r)
+		}
+		return out, err
+	})
+	on(s, api.RoleAdmin, "POST", "/v1/osimages/{name}/promote", "Promote a version of a staged osimage for all groups", func(ctx context.Context, in *struct {
+		Name    string `path:"name"`
+		Version string `query:"version" doc:"ID of the version, or its beginning; by default the newest version that is not rolled back"`
+	},
+	) (*body[api.Written], error) {
+		c, err := promotionOf(backend(ctx).View(), in.Name, in.Version)
+		if err != nil {
+			return nil, err
+		}
+		out, err := s.write(ctx, c)
+		if err == nil && (out.Body.Entry != 0 || len(out.Body.Changes) > 0) {
+			describePromotion(&out.Body, resultOf(ctx, c), c)
+		}
+		return out, err
+	})
+}
+
+// resultOf returns the state after a command that a request has written, or would write in a dry run.
+func resultOf(ctx context.Context, c inventory.Command) *inventory.Inventory {
+	if dry, _ := ctx.Value(dryRunKey{}).(bool); dry {
+		if _, _, then, _ := backend(ctx).Preview(caller(ctx).Asker(), c); then != nil {
+			return then
+		}
+	}
+	return backend(ctx).View()
+}
+
+// describeRollback adds the new boot version, and the nodes that still run the withdrawn versions.
+func describeRollback(w *api.Written, before, inv *inventory.Inventory, r inventory.Rollback) {
+	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, built at %s. The image directory does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
+	if r.Image.Staged {
+		lines[0] = targets.Moves(before, inv, r.Image.ID) + ". The image directory does not change"
+	}
+	uses := history.Uses(inv, inv.Nodes())
+	for _, id := range r.Withdrawn {
+		line := "version " + id + " is rolled back"
+		use := uses[id]
+		leaving, pinned := use.Running, []string(nil)
+		if use.Pins() != "" {
+			leaving = use.Outdated
+			pinned = slices.DeleteFunc(slices.Clone(use.Running), func(name string) bool { return slices.Contains(leaving, name) })
+		}
+		if len(leaving) > 0 {
+			line += ", and stays on these nodes until their next installation: " + hostlist.Compress(leaving)
+		}
+		if len(pinned) > 0 {
+			line += ". These nodes keep booting it as long as they are pinned: " + hostlist.Compress(pinned)
+		}
+		lines = append(lines, line)
+	}
+	if failedOn := canary.FailedOn(inv, r.To.ID); failedOn != "" && !r.Image.Staged {
+		lines[0] = fmt.Sprintf("version %s is the newest version of osimage '%s', but has failed on %s. While a good version exists, other nodes boot that one: see luna status", r.To.ID, r.Image.Name, failedOn)
+	}
+	if w.Entry == 0 {
+		lines[0] = "after this change, " + lines[0]
+	}
+	w.Notice = strings.TrimSpace(strings.Join(append(lines, w.Notice), "\n"))
+}
+
+// usesOf returns the uses of versions by the groups of an osimage and their nodes.
+func usesOf(inv *inventory.Inventory, image inventory.ID) map[string]history.Use {
+	return history.Uses(inv, func(yield func(*inventory.Node) bool) {
+		for g := range inv.Groups() {
+			if g.OSImage != image {
+				continue
+			}
+			for n := range inv.NodesOf(g.ID) {
+				if !yield(n) {
+					return
+				}
+			}
+		}
+	})
+}

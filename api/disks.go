@@ -1,0 +1,55 @@
+package api
+
+import (
+	"context"
+	"net/url"
+)
+
+// Reinstall has the options of a reinstallation.
+type Reinstall struct {
+	Wipe      bool   `json:"wipe,omitempty" doc:"the next installation may erase data that Luna did not write for the node, and may choose among disks that match; needs the role admin"`
+	EraseKept bool   `json:"erase_kept,omitempty" doc:"the next installation erases the preserved file systems; needs the role admin"`
+	Cancel    bool   `json:"cancel,omitempty" doc:"cancel an earlier request"`
+	Erase     string `json:"erase,omitempty" doc:"mount points of single preserved file systems that the next installation erases, with commas between them; needs the role admin"`
+	Adopt     bool   `json:"adopt,omitempty" doc:"the next installation treats the partitions that Luna has created for another node or cluster as its own; needs the role admin"`
+
+	EraseOthers bool `json:"erase_others,omitempty" doc:"with wipe: the next installation also erases the preserved file systems of other nodes and clusters, but not those of the node; needs the role admin"`
+}
+
+// Adoption is the body of a request for an adoption, which has no options.
+type Adoption struct{}
+
+// NodeDisks is the state of the declared disks of a node.
+type NodeDisks struct {
+	State     string `json:"state" enum:"installed,install,reinstall,scratch" doc:"installed: the node boots from its disk; install: the heads know no finished installation on this machine; reinstall: an administrator has requested an installation; scratch: the root is in memory"`
+	Wipe      bool   `json:"wipe,omitempty" doc:"the next installation may erase data that Luna did not write for the node"`
+	EraseKept bool   `json:"erase_kept,omitempty" doc:"the next installation erases the preserved file systems"`
+	Erase     string `json:"erase,omitempty" doc:"mount points of single preserved file systems that the next installation erases, with commas between them"`
+	Adopt     bool   `json:"adopt,omitempty" doc:"the next boot adopts the partitions that Luna has created for another node or cluster"`
+
+	EraseOthers bool `json:"erase_others,omitempty" doc:"the next installation erases the preserved file systems of other nodes and clusters"`
+}
+
+// The values of NodeDisks.State.
+const (
+	DisksInstalled = "installed"
+	DisksInstall   = "install"
+	DisksReinstall = "reinstall"
+	DisksScratch   = "scratch"
+)
+
+// ArmedNodes are nodes whose next boot erases data.
+type ArmedNodes struct {
+	Nodes  []string `json:"nodes" doc:"names of the nodes"`
+	Erases string   `json:"erases" doc:"what the next boot erases"`
+}
+
+// AdoptDisks gives nodes the data that Luna has written to their disks for another node or cluster. nodes is a selection.
+func (c *Client) AdoptDisks(ctx context.Context, nodes string) (Written, error) {
+	return fetch[Written](ctx, c, "POST", "/v1/nodes/"+url.PathEscape(nodes)+"/adopt", Adoption{})
+}
+
+// Reinstall lets nodes install their declared disks at their next boot. nodes is a selection.
+func (c *Client) Reinstall(ctx context.Context, nodes string, r Reinstall) (Written, error) {
+	return fetch[Written](ctx, c, "POST", "/v1/nodes/"+url.PathEscape(nodes)+"/reinstall", r)
+}

@@ -1,0 +1,53 @@
+package api
+
+import (
+	"context"
+	"net/url"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// File is a file for nodes.
+type File struct {
+	Name  string `json:"name" doc:"PATH, %GROUP:PATH, @TAG:PATH or NODE:PATH"`
+	Path  string `json:"path" doc:"path on the nodes"`
+	Scope string `json:"scope" doc:"%GROUP, @TAG or NODE; empty for all nodes"`
+	Size  int    `json:"size" doc:"bytes of the decoded content"`
+	inventory.FileSettings
+}
+
+// Account is a user, a group of users, or both.
+type Account struct {
+	Name string `json:"name"`
+	inventory.AccountSettings
+}
+
+// Files lists the files that a node gets, or all files if node is empty. Secret contents are masked.
+func (c *Client) Files(ctx context.Context, node string) ([]File, error) {
+	return fetch[[]File](ctx, c, "GET", "/v1/files?node="+url.QueryEscape(node), nil)
+}
+
+// File returns a stored file. With a node, name is a path, and the result has the content for the node.
+func (c *Client) File(ctx context.Context, name, node string, secrets bool) (File, error) {
+	query := url.Values{"node": {node}}
+	if secrets {
+		query.Set("secrets", "true")
+	}
+	return fetch[File](ctx, c, "GET", p("/v1/files/%s", name)+"?"+query.Encode(), nil)
+}
+
+// Accounts lists the accounts, without the hashes of the passwords.
+func (c *Client) Accounts(ctx context.Context) ([]Account, error) {
+	return list[Account](ctx, c, "account", false)
+}
+
+// FileInfo describes a file without its content and its size.
+type FileInfo struct {
+	Path     string `json:"path"`
+	Scope    string `json:"scope" doc:"nodes that get the file; empty for all nodes"`
+	Owner    string `json:"owner"`
+	Mode     string `json:"mode" doc:"permissions in octal"`
+	Secret   bool   `json:"secret"`
+	Template bool   `json:"template"`
+	Link     bool   `json:"link" doc:"the file is a symbolic link"`
+}
