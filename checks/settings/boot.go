@@ -23,13 +23,13 @@ func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
 	for id := range strings.SplitSeq(o.Withdrawn, ",") {
 		if !versionID.MatchString(id) {
 			text := fmt.Sprintf("osimage '%[1]s': '%.40[2]s' in withdrawn is not a version ID, which has 16 hex digits. To roll back a version: luna osimage rollback %[1]s", o.Name, id)
-			all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn ", id), invalid, nil})
+			all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn ", id), refuseNew, nil})
 		}
 	}
 	_, boots := inv.NewestVersion(o.ID)
 	if !boots && slices.ContainsFunc(inv.SortedVersions(o.ID), func(v *inventory.ImageVersion) bool { return v.Ready }) {
 		text := fmt.Sprintf("all versions of osimage '%[1]s' that nodes could boot are withdrawn: luna osimage rollback %[1]s --to VERSION", o.Name)
-		all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn"), invalid, as(finding.AllWithdrawn, finding.Subjects{"image": o.Name})})
+		all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn"), refuseNew, as(finding.AllWithdrawn, finding.Subjects{"image": o.Name})})
 	}
 	return all
 }
@@ -46,7 +46,7 @@ func ofPromotion(inv *inventory.Inventory, g *inventory.Group) []fault {
 }
 
 // ofBoot returns the faults in the own settings of a node. Without a node, ofBoot returns those of the group.
-func ofBoot(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) (all []fault) {
+func ofBoot(inv *inventory.Inventory, s scope, g *inventory.Group, n *inventory.Node) (all []fault) {
 	object := "group"
 	name := g.Name
 	id := g.ID
@@ -62,7 +62,8 @@ func ofBoot(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) (al
 	if version != nil {
 		pin, _ := inventory.PinOf(g, n)
 		if _, err := inv.Pinned(pin, g.OSImage); err != nil {
-			all = append(all, fault{object, name, err.Error(), fmt.Sprint(id, g.OSImage, " version ", *version), pinned, wrongPin(inv, g, pin)})
+			awaitsBuild := s.restores(object, name) && len(s.before.SortedVersions(g.OSImage)) == 0
+			all = append(all, fault{object, name, err.Error(), fmt.Sprint(id, g.OSImage, " version ", *version), refuseIf(!awaitsBuild), wrongPin(inv, g, pin)})
 		}
 	}
 	image, ok := inv.OSImageByID(g.OSImage)
@@ -77,7 +78,7 @@ func ofBoot(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) (al
 	}
 	for _, why := range wrong {
 		text := fmt.Sprintf("the kernel options of %s '%s', together with the inherited options (%d bytes): %s", object, name, len(settings.KernOpts), why)
-		all = append(all, fault{object, name, text, fmt.Sprint(id, " kernopts ", why), invalid, nil})
+		all = append(all, fault{object, name, text, fmt.Sprint(id, " kernopts ", why), refuseNew, nil})
 	}
 	return all
 }
@@ -95,21 +96,23 @@ func wrongPin(inv *inventory.Inventory, g *inventory.Group, pin inventory.Pin) *
 
 // ofBoots returns the result of ofBoot for each group and each node.
 func ofBoots(inv *inventory.Inventory, s scope) []fault {
-	all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return ofBoot(inv, g, nil) })
+	all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return ofBoot(inv, s, g, nil) })
 	for _, n := range s.ownBoot() {
 		if g, ok := inv.GroupByID(n.Group); ok {
-			all = append(all, ofBoot(inv, g, n)...)
+			all = append(all, ofBoot(inv, s, g, n)...)
 		}
 	}
 	return all
 }
 
-// ofFIPS returns an incomplete FIPS mode.
-func ofFIPS(_ *inventory.Inventory, o *inventory.OSImage) []fault {
-	if err := method.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
-		return []fault{{"osimage", o.Name, err.Error(), fmt.Sprint(o.ID, " fips"), unsafe, nil}}
-	}
-	return nil
+// ofFIPS returns the osimages with an incomplete FIPS mode. A document may restore them, because a build refuses them later.
+func ofFIPS(inv *inventory.Inventory, s scope) []fault {
+	return each(s.settings, inv.OSImages(), func(o *inventory.OSImage) []fault {
+		if err := method.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
+			return []fault{{"osimage", o.Name, err.Error(), fmt.Sprint(o.ID, " fips"), refuseIf(!s.restores("osimage", o.Name)), nil}}
+		}
+		return nil
+	})
 }
 
 // ofWithdrawnPins returns the groups and the nodes that still boot a withdrawn version.

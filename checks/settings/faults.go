@@ -39,21 +39,24 @@ func step(s severity, text string, m *meaning) []fault {
 // alwaysNew is the key of a message about the check itself. Each command with such a check gets the message.
 const alwaysNew = "\x00new"
 
-// severity selects the commands that a head refuses for a new fault. The remaining commands get a warning.
+// severity is the answer to a command that adds a fault. Only commands that set fields are refused for it.
 type severity int
 
 const (
-	advice     severity = iota // none. The setting may be intended, so the status does not count it as a problem
-	warning                    // none
-	invalid                    // each change of fields
-	entered                    // each change of the object. A change of a different object may be the first of two steps
-	oversize                   // each addition or change of a file, because all files of a node count
-	zoneLine                   // each change of the include or rev_include
-	paramsLine                 // each change of the params. A change of the osimage may be the first of two steps
-	pinned                     // each change of fields, except a document that adds the object before the first pack of its osimage
-	unsafe                     // each change of fields, except a document that adds the osimage. A pack refuses the osimage later
-	malformed                  // each command, also the export of a cluster
+	advice       severity = iota // a warning. The setting may be intended, so the status does not count it as a problem
+	warning                      // a warning, and a problem in the status
+	refuseNew                    // a refusal, unless an export brings the object: an earlier release may have accepted the setting
+	refuseAlways                 // a refusal, also of an export
 )
+
+// refuseIf returns the severity of a fault that two settings cause together. A command that enters the faulty setting is
+// refused. A change of the other setting may be the first of two steps, and gets a warning.
+func refuseIf(isEntered bool) severity {
+	if isEntered {
+		return refuseNew
+	}
+	return warning
+}
 
 // names stands for the name of the object in the text of a fault. Faults with the same text share a message with a hostlist.
 const names = "\x00names\x00"

@@ -23,7 +23,7 @@ func ofMACs(inv *inventory.Inventory, s scope) (all []fault) {
 		for device := range inv.DevicesByMAC(*mac, 0) {
 			seen[*mac] = true
 			text := fmt.Sprintf("node '%s' and %s have the same MAC address %s, so DHCP cannot tell them apart: correct one of the two", n.Name, device, *mac)
-			all = append(all, fault{"node", n.Name, text, "mac " + string(*mac), invalid, nil})
+			all = append(all, fault{"node", n.Name, text, "mac " + string(*mac), refuseNew, nil})
 		}
 	}
 	for n := range s.nodes {

@@ -17,7 +17,7 @@ import (
 func ofNetboots(inv *inventory.Inventory, s scope) []fault {
 	return each(s.settings, inv.Netboots(), func(entry *inventory.Netboot) (all []fault) {
 		if why := contradiction(inv, entry); why != "" {
-			all = append(all, fault{"netboot", entry.Name, fmt.Sprintf("netboot entry '%s' %s", entry.Name, why), fmt.Sprint(entry.ID, why), malformed, nil})
+			all = append(all, fault{"netboot", entry.Name, fmt.Sprintf("netboot entry '%s' %s", entry.Name, why), fmt.Sprint(entry.ID, why), refuseAlways, nil})
 		}
 		if err := method.CheckNetbootFiles(inv, entry); err != nil {
 			all = append(all, plain(warning, err.Error())...)
@@ -107,7 +107,7 @@ func ofSelections(inv *inventory.Inventory, s scope) []fault {
 			return nil
 		}
 		if err := method.CheckNetbootChain(inv, g, entry); err != nil {
-			return []fault{{object, name, err.Error(), fmt.Sprint(owner, " netboot ", selected), invalid, nil}}
+			return []fault{{object, name, err.Error(), fmt.Sprint(owner, " netboot ", selected), refuseNew, nil}}
 		}
 		return nil
 	}

@@ -23,6 +23,7 @@ type scope struct {
 	nodes    iter.Seq[*inventory.Node]
 	renaming bool                 // one of the nodes has other names or addresses
 	before   *inventory.Inventory // the state before the command, which is not in the log yet
+	apply    inventory.Apply      // the command, if it sets fields
 	// ownBoot returns the result of withOwnBoot, which several rules need.
 	ownBoot func() []*inventory.Node
 }
@@ -59,6 +60,35 @@ func scopeOf(inv, before, after *inventory.Inventory) scope {
 	}
 	s.nodes = slices.Values(nodes)
 	return s
+}
+
+// given returns the fields that the command gives for an object, or nil.
+func (s scope) given(object, name string) []string {
+	d := s.apply.Document
+	switch object {
+	case "network":
+		return d.Networks[name].Names()
+	case "osimage":
+		return d.OSImages[name].Names()
+	case "group":
+		return d.Groups[name].Names()
+	case "bmcsetup":
+		return d.BMCSetups[name].Names()
+	case "switch":
+		return d.Switches[name].Names()
+	case "node":
+		return d.Nodes[name].Names()
+	case "account":
+		return d.Accounts[name].Names()
+	case "file":
+		return d.Files[name].Names()
+	}
+	return nil
+}
+
+// restores reports whether an object comes from a document that may fill an empty cluster, and not from `add`.
+func (s scope) restores(object, name string) bool {
+	return s.before.Named(object, name) == nil && s.apply.Mode != inventory.ModeAdd
 }
 
 // withOwnBoot returns the nodes in the scope that can boot differently from their group.

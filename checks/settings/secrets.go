@@ -42,7 +42,7 @@ type logins struct {
 
 func (l logins) user(field, value, passwordField string) {
 	if strings.ContainsAny(value, "/:") {
-		l.add(invalid, field, value, "looks like a user with a password, and all users of Luna can read this field: put the password into "+passwordField)
+		l.add(refuseNew, field, value, "looks like a user with a password, and all users of Luna can read this field: put the password into "+passwordField)
 	}
 }
 
@@ -51,7 +51,7 @@ func (l logins) secret(field, value string) {
 		return
 	}
 	if artifact := textfile.Artifact(value); artifact != "" {
-		l.add(invalid, field, value, "has "+artifact+": type the value again, and do not copy it from an export")
+		l.add(refuseNew, field, value, "has "+artifact+": type the value again, and do not copy it from an export")
 	} else if value != strings.TrimSpace(value) {
 		l.add(advice, field, value, "begins or ends with a blank, which is a part of the secret: set the value again if this is a mistake")
 	}

@@ -26,7 +26,7 @@ func ofNetworks(inv *inventory.Inventory, s scope) []fault {
 
 func ofNetwork(n *inventory.Network) (all []fault) {
 	add := func(key, format string, args ...any) {
-		all = append(all, fault{"network", n.Name, "network '" + n.Name + "': " + fmt.Sprintf(format, args...), fmt.Sprint(n.ID, key), invalid, nil})
+		all = append(all, fault{"network", n.Name, "network '" + n.Name + "': " + fmt.Sprintf(format, args...), fmt.Sprint(n.ID, key), refuseNew, nil})
 	}
 	if n.Prefix.Addr().Is6() && n.MTU != nil && *n.MTU < minMTU6 {
 		add(fmt.Sprint(" mtu ", *n.MTU), "IPv6 needs an MTU of at least %d, not %d", minMTU6, *n.MTU)
@@ -99,6 +99,8 @@ type group struct {
 	*inventory.Group
 	links  []*link
 	faults []fault
+	// What the command does to the group.
+	isGiven, hasNewParams bool
 }
 
 func newGroup(inv *inventory.Inventory, of *inventory.Group) *group {
@@ -150,21 +152,28 @@ func (g *group) mtu(l *link) (mtu int) {
 	return mtu
 }
 
-func ofInterfaces(inv *inventory.Inventory, of *inventory.Group) []fault {
+func ofGroupInterfaces(inv *inventory.Inventory, s scope) []fault {
+	return each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return ofInterfaces(inv, s, g) })
+}
+
+func ofInterfaces(inv *inventory.Inventory, s scope, of *inventory.Group) []fault {
 	g := newGroup(inv, of)
+	was, existed := s.before.Group(of.Name)
+	g.isGiven = s.given("group", of.Name) != nil
+	g.hasNewParams = !existed || !slices.EqualFunc(was.Interfaces, of.Interfaces, func(a, b inventory.Interface) bool { return a.Params == b.Params })
 	for _, l := range g.links {
 		if l.Name == inventory.BMC {
 			if l.MTU != 0 || len(l.Routes) > 0 {
-				g.add(l, invalid, "bmc", "Luna cannot set an MTU or routes in a BMC: remove the setting")
+				g.add(l, refuseNew, "bmc", "Luna cannot set an MTU or routes in a BMC: remove the setting")
 			}
 			continue
 		}
 		if l.Parent != "" && inventory.CheckName("interface", l.Parent) != nil {
-			g.add(l, invalid, "parent "+l.Parent, "%v", inventory.CheckName("interface", l.Parent))
+			g.add(l, refuseNew, "parent "+l.Parent, "%v", inventory.CheckName("interface", l.Parent))
 		}
 		_, wrong := netconf.ParseOptions(l.Options)
 		for _, why := range wrong {
-			g.add(l, invalid, why, "%s", why)
+			g.add(l, refuseNew, why, "%s", why)
 		}
 		g.checkMTU(l)
 		g.checkRoutes(l)
@@ -202,7 +211,7 @@ func (g *group) hasUntaggedDHCP() bool {
 func (g *group) checkMTU(l *link) {
 	mtu := g.mtu(l)
 	add := func(key, format string, args ...any) {
-		g.add(l, invalid, fmt.Sprint("mtu ", mtu, key), format, args...)
+		g.add(l, refuseNew, fmt.Sprint("mtu ", mtu, key), format, args...)
 	}
 	hasIPv6 := slices.ContainsFunc(l.networks, func(n *inventory.Network) bool { return n.Prefix.Addr().Is6() && (n.MTU == nil || *n.MTU >= minMTU6) })
 	switch {
@@ -239,7 +248,7 @@ func (g *group) checkRoutes(l *link) {
 			return inventory.OnLink(p, router) && (router.Is6() || inventory.AddrRange{Start: first, End: last}.Contains(router))
 		}
 		if !slices.ContainsFunc(prefixes, reaches) && (!unknown || prefixes != nil) {
-			g.add(l, entered, "route "+route, "the router of the route %s is in no network of the interface: use a router in its network, or remove the route", route)
+			g.add(l, refuseIf(g.isGiven), "route "+route, "the router of the route %s is in no network of the interface: use a router in its network, or remove the route", route)
 		}
 	}
 }
@@ -297,7 +306,7 @@ func (g *group) checkParams(managers []string) {
 				// Params can contain secrets, so the message does not quote them.
 				refusals[e.Line]++
 				if refusals[e.Line] == len(managers) {
-					g.add(l, paramsLine, e.Describe(), "line %d of the params %s, so nodes cannot use it. Change the line, or build the osimage if its network manager has changed", e.Line, e.Fault)
+					g.add(l, refuseIf(g.hasNewParams), e.Describe(), "line %d of the params %s, so nodes cannot use it. Change the line, or build the osimage if its network manager has changed", e.Line, e.Fault)
 				}
 			}
 		}

@@ -35,13 +35,14 @@ func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
 		all = append(all, fault{text: text, key: alwaysNew, severity: advice})
 	}
 	for _, f := range found {
+		isGiven := s.given("file", f.File.Name) != nil
 		// The key has the content, so a second wrong template cannot replace the first.
-		one := fault{"file", f.File.Name, f.Err.Error(), fmt.Sprintf("file %d %x", f.File.ID, sha256.Sum256([]byte(f.File.Content))), entered, nil}
-		if errors.Is(f.Err, templates.ErrTooMuch) {
-			one.severity = oversize
+		one := fault{"file", f.File.Name, f.Err.Error(), fmt.Sprintf("file %d %x", f.File.ID, sha256.Sum256([]byte(f.File.Content))), refuseIf(isGiven), nil}
+		if errors.Is(f.Err, templates.ErrTooMuch) { // all files of a node count
+			one.severity = refuseIf(len(s.apply.Document.Files) > 0 && s.apply.Mode != inventory.ModeDelete)
 		}
 		if f.Malformed {
-			one.severity = malformed
+			one.severity = refuseAlways
 		}
 		all = append(all, one)
 	}
@@ -50,7 +51,10 @@ func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
 
 func ofAccounts(inv *inventory.Inventory, s scope) []fault {
 	images := sync.OnceValue(func() []imageIDs { return usedVersions(inv) })
-	return each(s.accounts, inv.Accounts(), func(a *inventory.Account) []fault { return ofAccount(inv, a, images()) })
+	changesAccounts := s.before.Revision("account") != inv.Revision("account") // one account can be the group of another
+	return each(s.accounts, inv.Accounts(), func(a *inventory.Account) []fault {
+		return ofAccount(inv, a, images(), refuseIf(changesAccounts || s.given("account", a.Name) != nil))
+	})
 }
 
 func ofOwners(inv *inventory.Inventory, s scope) []fault {
@@ -130,7 +134,7 @@ func (i imageIDs) has(inv *inventory.Inventory, field, name string) bool {
 }
 
 // ofAccount returns the reasons why the nodes of an image would not get an account.
-func ofAccount(inv *inventory.Inventory, a *inventory.Account, images []imageIDs) (all []fault) {
+func ofAccount(inv *inventory.Inventory, a *inventory.Account, images []imageIDs, ofConflict severity) (all []fault) {
 	add := func(s severity, format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
 		all = append(all, fault{"account", a.Name, fmt.Sprintf("account '%s' %s", a.Name, text), fmt.Sprint("account ", a.ID, text), s, nil})
@@ -142,9 +146,9 @@ func ofAccount(inv *inventory.Inventory, a *inventory.Account, images []imageIDs
 			}
 			switch has, known := ids[a.Name]; {
 			case known && has != *id:
-				add(entered, "has the %s %d, but the %[1]s %[3]d in osimage '%[4]s': use the same ID in both, or unset the %[1]s of the account", field, *id, has, i.name)
+				add(ofConflict, "has the %s %d, but the %[1]s %[3]d in osimage '%[4]s': use the same ID in both, or unset the %[1]s of the account", field, *id, has, i.name)
 			case !known && names[*id] != "":
-				add(entered, "has the %s %d, which belongs to '%s' in osimage '%s': change one of the two IDs", field, *id, names[*id], i.name)
+				add(ofConflict, "has the %s %d, which belongs to '%s' in osimage '%s': change one of the two IDs", field, *id, names[*id], i.name)
 			}
 		}
 		conflict("uid", a.UID, i.uids, i.users)
@@ -154,7 +158,7 @@ func ofAccount(inv *inventory.Inventory, a *inventory.Account, images []imageIDs
 		case !i.has(inv, "uid", a.Name) && !i.has(inv, "gid", a.Name):
 			add(warning, "has no effect in osimage '%s', which has no such user or group: set its uid or gid", i.name)
 		case (a.Group != nil || a.UID != nil && !inImage) && !i.has(inv, "gid", primary):
-			add(entered, "has the primary group '%s', which is neither an account with a gid nor a group of osimage '%s': add or keep this group, or set another group", primary, i.name)
+			add(ofConflict, "has the primary group '%s', which is neither an account with a gid nor a group of osimage '%s': add or keep this group, or set another group", primary, i.name)
 		}
 	}
 	return all

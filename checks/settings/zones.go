@@ -24,7 +24,9 @@ func ofZones(inv *inventory.Inventory, s scope) (all []fault) {
 	for _, n := range notices {
 		f := fault{"network", n.Network, n.Text, n.Text, warning, nil}
 		if n.Fault {
-			f.severity = zoneLine
+			was, existed := s.before.Network(n.Network)
+			is, _ := inv.Network(n.Network)
+			f.severity = refuseIf(!existed || linesOf(was) != linesOf(is))
 		}
 		all = append(all, f)
 	}
