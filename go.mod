@@ -9,11 +9,13 @@ godebug x509negativeserial=1
 
 require (
 	filippo.io/age v1.4.0
+	github.com/agnivade/levenshtein v1.2.2
 	github.com/anacrolix/torrent v1.61.0
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/apex/log v1.9.0
 	github.com/bougou/go-ipmi v0.10.1
 	github.com/cavaliergopher/cpio v1.0.1
+	github.com/cenkalti/backoff/v7 v7.1.5
 	github.com/chromedp/cdproto v0.162.10
 	github.com/chromedp/chromedp v0.25.2
 	github.com/coreos/go-systemd/v22 v22.8.0
@@ -23,6 +25,7 @@ require (
 	github.com/dustin/go-humanize v1.1.0
 	github.com/google/go-cmp v0.7.0
 	github.com/google/go-containerregistry v0.22.1
+	github.com/google/renameio/v2 v2.0.2
 	github.com/gosnmp/gosnmp v1.47.0
 	github.com/hanwen/go-fuse/v2 v2.12.1
 	github.com/hashicorp/go-hclog v1.6.3
@@ -31,7 +34,6 @@ require (
 	github.com/hashicorp/raft-boltdb/v2 v2.3.1
 	github.com/insomniacslk/dhcp v0.0.0-20260901064844-234b97448fae
 	github.com/klauspost/compress v1.21.1
-	github.com/mattn/go-isatty v0.0.24
 	github.com/mattn/go-runewidth v0.0.35
 	github.com/mdlayher/packet v1.2.0
 	github.com/miekg/dns v1.1.76
@@ -125,6 +127,7 @@ require (
 	github.com/kr/pretty v0.3.1 // indirect
 	github.com/kr/text v0.2.0 // indirect
 	github.com/mattn/go-colorable v0.1.16 // indirect
+	github.com/mattn/go-isatty v0.0.24 // indirect
 	github.com/mdlayher/socket v0.7.0 // indirect
 	github.com/minio/sha256-simd v1.0.0 // indirect
 	github.com/moby/sys/user v0.4.0 // indirect

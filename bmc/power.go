@@ -8,6 +8,8 @@ import (
 
 	"github.com/bougou/go-ipmi/pkg/command/chassis"
 	"github.com/bougou/go-ipmi/pkg/types"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 const (
@@ -75,7 +77,7 @@ func (s *session) identify(ctx context.Context) (verified bool, _ error) {
 		return false, err
 	}
 	for _, pause := range readBackPauses {
-		_ = sleep(ctx, pause) // after the end of ctx, the request fails
+		_ = sleep.For(ctx, pause) // after the end of ctx, the request fails
 		status, err := s.chassis(ctx, getChassisStatus)
 		if err != nil || len(status) < 3 || status[2]&reportsLamp == 0 {
 			return false, err
@@ -101,7 +103,7 @@ func (s *session) try(ctx context.Context, send func() error) error {
 		code := answer.CompletionCode()
 		switch code {
 		case types.CodeNodeBusy, types.CodeCannotProvideResponseBMCInitialize:
-			if sleep(ctx, pause) == nil {
+			if sleep.For(ctx, pause) == nil {
 				continue
 			}
 		case types.CodeInsufficientPrivilege:
@@ -187,7 +189,7 @@ func (s *session) until(ctx context.Context, wanted func(power string) bool) (la
 		} else if err := s.redial(ctx); err != nil && !errors.Is(err, ErrNoAnswer) {
 			return last, err
 		}
-		if sleep(ctx, pause) != nil {
+		if sleep.For(ctx, pause) != nil {
 			break
 		}
 	}
@@ -199,15 +201,5 @@ func (s *session) until(ctx context.Context, wanted func(power string) bool) (la
 	default:
 		return last, fmt.Errorf("%s accepted %q, but after %s the machine is still %s: look at its console, or ask for its status later",
 			s.addr(), s.op, took, last)
-	}
-}
-
-// sleep waits for the duration, or until the context ends.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

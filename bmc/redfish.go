@@ -27,6 +27,7 @@ import (
 	"github.com/stmcginnis/gofish/schemas"
 
 	"github.com/clustervision/luna/internal/bounded"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // This file has the HTTP requests of Redfish (DMTF DSP0266).
@@ -336,7 +337,7 @@ func (w *wire) persist(ctx context.Context, r request) (*http.Response, error) {
 		case r.method == http.MethodPost, !temporary(err):
 			return nil, err
 		}
-		if previous = err; sleep(ctx, pause) != nil {
+		if previous = err; sleep.For(ctx, pause) != nil {
 			if errors.Is(ctx.Err(), context.Canceled) {
 				return nil, interrupted(ctx)
 			}

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/stmcginnis/gofish/schemas"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 const (
@@ -132,7 +134,7 @@ func (w *wire) openSession(ctx context.Context, l Login) error {
 func outlast(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
-		_ = sleep(longer, grace) // ends early with the returned function
+		_ = sleep.For(longer, grace) // ends early with the returned function
 		cancel()
 	})
 	return longer, func() { stop(); cancel() }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // resetAction is the action of a computer system for all changes of the power.
@@ -63,7 +65,7 @@ func (r *redfish) settled(ctx context.Context) (system *resource, power string, 
 			power, _ = r.powerOf(system) // a command can work with an unknown state
 			return system, power, nil
 		}
-		if sleep(ctx, pause) != nil {
+		if sleep.For(ctx, pause) != nil {
 			return nil, "", fmt.Errorf("%s still reports the power state %s, and has not got %q: repeat the command later", r.addr, printable(system.PowerState), r.op)
 		}
 	}
@@ -151,7 +153,7 @@ func (r *redfish) until(ctx context.Context, want Op) (last string, _ error) {
 			if last, _ = r.powerOf(system); strings.EqualFold(system.PowerState, string(want)) {
 				return last, nil
 			}
-			err = sleep(ctx, pause)
+			err = sleep.For(ctx, pause)
 		}
 		switch {
 		case err == nil:

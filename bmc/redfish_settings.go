@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stmcginnis/gofish/schemas"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // This file changes the next boot device and the identification light. Some BMCs accept a change and discard it, so each
@@ -32,7 +34,7 @@ func (w *wire) change(ctx context.Context, r *resource, properties any, shows fu
 		return r, failed
 	}
 	for _, pause := range readBackPauses {
-		_ = sleep(ctx, pause) // after the end of ctx, get fails
+		_ = sleep.For(ctx, pause) // after the end of ctx, get fails
 		now, err := w.get(ctx, r.link)
 		if err != nil {
 			return r, cmp.Or(failed, err)
@@ -99,7 +101,7 @@ func (r *redfish) overrideBoot(ctx context.Context, b Boot) (override, error) {
 	ctx, cancel := withReserve(ctx)
 	defer cancel()
 	for range lateReads {
-		_ = sleep(ctx, time.Second) // after the end of ctx, get fails
+		_ = sleep.For(ctx, time.Second) // after the end of ctx, get fails
 		now, failed := r.get(ctx, system.link)
 		if failed != nil {
 			break

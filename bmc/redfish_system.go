@@ -11,6 +11,7 @@ import (
 	"github.com/stmcginnis/gofish/schemas"
 
 	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // This file selects the computer system of a machine. A BMC can also list other blades, or a board with GPUs.
@@ -78,7 +79,7 @@ func (r *redfish) onlyHost(ctx context.Context, links []string) (*resource, erro
 			return hosts[0], nil
 		case len(hosts) > 1 || unreadable == nil:
 			return nil, ambiguous
-		case !temporary(unreadable) || sleep(ctx, pause) != nil:
+		case !temporary(unreadable) || sleep.For(ctx, pause) != nil:
 			return nil, fmt.Errorf("%w; %w", unreadable, ambiguous)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // This file follows the task of a change that a BMC has answered with the status 202. A task monitor answers 202 until it has the
@@ -78,7 +80,7 @@ func (w *wire) await(ctx context.Context, change request, resp *http.Response) (
 		case len(links) == 0:
 			return nil, fmt.Errorf("%s, but shows no task: %w whether the request was executed", accepted, errUnknown)
 		}
-		if sleep(ctx, max(pause, retryAfter(resp))) != nil {
+		if sleep.For(ctx, max(pause, retryAfter(resp))) != nil {
 			return nil, fmt.Errorf("%s, but the task has not ended: %w whether the task will succeed: look at the machine before you repeat the command", accepted, errUnknown)
 		}
 		// Without a new login, because the task can have changed the password.

@@ -13,6 +13,8 @@ import (
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/command/app"
 	"github.com/bougou/go-ipmi/pkg/types"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 const (
@@ -63,7 +65,7 @@ func dial(ctx context.Context, t Target, op Op) (*session, error) {
 		case !errors.Is(err, errAgain):
 			return nil, err
 		}
-		if sleep(ctx, loginPause) == nil {
+		if sleep.For(ctx, loginPause) == nil {
 			continue
 		}
 		if errors.Is(ctx.Err(), context.Canceled) {

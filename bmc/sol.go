@@ -11,6 +11,8 @@ import (
 	"github.com/bougou/go-ipmi/pkg/command/app"
 	"github.com/bougou/go-ipmi/pkg/command/transport"
 	"github.com/bougou/go-ipmi/pkg/types"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // Serial over LAN (SOL, §15): the BMC sends the output of the serial port in packets with the sequence numbers 1 to 15,
@@ -104,7 +106,7 @@ func (s *session) activate(ctx context.Context, take bool) error {
 				return s.noAnswer(ctx, err)
 			}
 		}
-		if sleep(ctx, takePause) != nil {
+		if sleep.For(ctx, takePause) != nil {
 			return s.noAnswer(ctx, ctx.Err())
 		}
 	}

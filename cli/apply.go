@@ -20,6 +20,7 @@ import (
 	"github.com/clustervision/luna/cli/input"
 	"github.com/clustervision/luna/cli/terminal"
 	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/internal/atomicfile"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
@@ -106,7 +107,7 @@ func writeDocumentFile(file, format string, d json.RawMessage) error {
 	if err := writeDocument(&text, format, d); err != nil {
 		return err
 	}
-	return replaceFile(file, text.String(), 0o600)
+	return atomicfile.Replace(file, text.Bytes(), 0o600)
 }
 
 // applying has the options of the commands that apply or compare a document.

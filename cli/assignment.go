@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/agnivade/levenshtein"
+
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/input"
 	"github.com/clustervision/luna/cli/spelling"
@@ -210,7 +212,7 @@ var interfaceKeys = []string{"4", "6", "network", "name", "implicit"}
 // interface if the sign is '-'.
 func (ch *fieldChanges) assignInterface(key, sign, value string) error {
 	iface, name := splitInterfaceKey(key, sign)
-	if sign == "" && iface != inventory.BootIF && spelling.EditDistance(strings.ToUpper(iface), inventory.BootIF) <= 1 {
+	if sign == "" && iface != inventory.BootIF && levenshtein.ComputeDistance(strings.ToUpper(iface), inventory.BootIF) <= 1 {
 		return inventory.Errorf(inventory.KindInvalid, ch.object, "", "the interface '%s' looks misspelt (did you mean %s?)", iface, inventory.BootIF)
 	}
 	if name == "" && sign != "" {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/clustervision/luna/cli/input"
 	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/internal/atomicfile"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/backup"
@@ -73,7 +74,7 @@ can make a backup. luna cluster restore restores the backup.`,
 			if st, err := os.Stat(s.name); err == nil && !st.Mode().IsRegular() {
 				return refusef("cluster", "general", "%s exists and is not a file: name a file, or - for stdout", s.name)
 			}
-			if err := replaceFile(s.name, string(backup), 0o600); err != nil {
+			if err := atomicfile.Replace(s.name, backup, 0o600); err != nil {
 				return fmt.Errorf("write the backup: %w", err)
 			}
 			s.note("wrote %d bytes to %s", len(backup), s.name)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/syntax12"
+	"github.com/clustervision/luna/internal/atomicfile"
 )
 
 func clusterMakeDNS(a *app) *cobra.Command {
@@ -61,25 +61,12 @@ func saveExported(s *session, dir string, e api.Exported, mode fs.FileMode) erro
 	for _, f := range e.Files {
 		path := filepath.Join(dir, filepath.Base(f.Path))
 		if !s.DryRun {
-			if err := replaceFile(path, f.Content, mode); err != nil {
+			// A server may read the file at any time.
+			if err := atomicfile.Replace(path, []byte(f.Content), mode); err != nil {
 				return fmt.Errorf("export %s: %w", path, err)
 			}
 		}
 		fmt.Fprintln(s.stdout(), path)
 	}
 	return nil
-}
-
-// replaceFile replaces a file atomically, because a server may read the file at any time.
-func replaceFile(path, content string, mode fs.FileMode) error {
-	temp, err := os.CreateTemp(filepath.Dir(path), ".luna-")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temp.Name()) // has no effect after the rename
-	_, err = temp.WriteString(content)
-	if err := errors.Join(err, temp.Chmod(mode), temp.Sync(), temp.Close()); err != nil {
-		return err
-	}
-	return os.Rename(temp.Name(), path)
 }

@@ -23,6 +23,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/netguard"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -149,10 +150,8 @@ func (t *transport) dialAgent(ctx context.Context, socket string) (net.Conn, err
 		if !absent || time.Now().After(deadline) {
 			return c, err
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := sleep.For(ctx, 50*time.Millisecond); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/clustervision/luna/cli/input"
+	"github.com/clustervision/luna/internal/atomicfile"
 	"github.com/clustervision/luna/internal/textfile"
 )
 
@@ -94,7 +95,7 @@ func keepCredential(cluster, credential string) (string, error) {
 		return "", err
 	}
 	file := filepath.Join(dir, cluster+".pem")
-	return file, replaceFile(file, credential, 0o600)
+	return file, atomicfile.Replace(file, []byte(credential), 0o600)
 }
 
 // keepCredential stores the credential of the first administrator and prints the path.

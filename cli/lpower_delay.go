@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // inTurn is [api.Client.Power] for one node after the other, with a pause after each. Each node has its own request, so no request
@@ -21,10 +22,8 @@ func (p *power) inTurn(ctx context.Context, head *api.Client, selection string, 
 	})
 	var pause time.Duration
 	for err == nil && len(p.left) > 0 {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pause):
+		if err := sleep.For(ctx, pause); err != nil {
+			return err
 		}
 		pause = p.delay
 		node := p.left[0]

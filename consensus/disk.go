@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 const (
@@ -144,7 +146,7 @@ func (d *disk) update(change func()) {
 
 // keepRepairing returns when the store is repaired.
 func (d *disk) keepRepairing() {
-	for sleep(d.ctx, repairInterval) {
+	for sleep.For(d.ctx, repairInterval) == nil {
 		if d.repair() == nil {
 			return
 		}

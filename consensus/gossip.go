@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // State is the state of a head in gossip.
@@ -236,7 +238,7 @@ func (g *gossip) call(ctx context.Context, addr string) error {
 // keepJoined connects periodically to absent heads. memberlist alone would not connect heads after a
 // simultaneous start, or after a separation of more than half a minute.
 func (g *gossip) keepJoined(ctx context.Context) {
-	for ok := true; ok; ok = sleep(ctx, g.cfg.Timing.Rejoin) {
+	for ok := true; ok; ok = sleep.For(ctx, g.cfg.Timing.Rejoin) == nil {
 		if missing := g.missing(); len(missing) > 0 {
 			if _, err := g.Join(ctx, missing); err != nil && ctx.Err() == nil {
 				g.cfg.Logger.Debug("cannot connect to absent heads", "err", err)

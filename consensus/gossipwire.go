@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/clustervision/luna/internal/netguard"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // gossipTransport sends and receives the messages of memberlist: packets by UDP, full state
@@ -129,7 +130,7 @@ func (t *gossipTransport) accept() {
 			if t.ctx.Err() == nil {
 				t.log.Debug("cannot accept a gossip connection", "err", err)
 			}
-			sleep(t.ctx, retryPause)
+			_ = sleep.For(t.ctx, retryPause)
 			continue
 		}
 		select {
@@ -152,7 +153,7 @@ func (t *gossipTransport) receive() {
 			return
 		case err != nil:
 			t.log.Debug("cannot receive a gossip packet", "err", err)
-			sleep(t.ctx, retryPause)
+			_ = sleep.For(t.ctx, retryPause)
 			continue
 		case n < packetMin || buf[0] != packetVersion:
 			continue

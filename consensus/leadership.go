@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
 	"github.com/hashicorp/raft"
 )
 
@@ -395,17 +396,11 @@ func (l *leadership) commitBarrier(ctx context.Context) error {
 // retry calls f until f succeeds, with a backoff. It reports whether f succeeded before the end
 // of ctx.
 func (l *leadership) retry(ctx context.Context, doing string, f func(context.Context) error) bool {
-	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
-		err := f(ctx)
-		if ctx.Err() != nil {
-			return false
-		}
-		if err == nil {
-			return true
-		}
-		l.log.Warn("function of the leader failed, will retry", "function", doing, "err", err, "backoff", backoff)
-		if !sleep(ctx, backoff) {
-			return false
-		}
+	pauses := &backoff.ExponentialBackOff{InitialInterval: minBackoff, Multiplier: 2, MaxInterval: maxBackoff}
+	warn := func(err error, pause time.Duration) {
+		l.log.Warn("function of the leader failed, will retry", "function", doing, "err", err, "backoff", pause)
 	}
+	attempt := func() (struct{}, error) { return struct{}{}, f(ctx) }
+	_, err := backoff.Retry(ctx, attempt, backoff.WithBackOff(pauses), backoff.WithMaxElapsedTime(0), backoff.WithNotify(warn))
+	return err == nil && ctx.Err() == nil
 }

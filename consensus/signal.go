@@ -7,16 +7,6 @@ import (
 	"time"
 )
 
-// sleep waits for d, and reports whether ctx continues.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
 // signal wakes any number of waiting goroutines. Woken goroutines read the current state. Several
 // changes in a short time may cause a single wake-up.
 type signal struct {

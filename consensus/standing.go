@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // Standing says how far the state machine of the local head can be trusted. The log has checksums, so a head
@@ -66,7 +68,7 @@ func (l *leadership) resign(ctx context.Context) {
 	if err := l.TransferLeadership(attempt); err != nil {
 		l.log.Debug("leadership not handed over yet", "err", err)
 	}
-	sleep(ctx, minBackoff)
+	_ = sleep.For(ctx, minBackoff)
 }
 
 // InstallSnapshot implements raft.Transport. A snapshot would copy a wrong state to the follower.

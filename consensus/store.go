@@ -19,6 +19,8 @@ import (
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/atomicfile"
 )
 
 // The keys under which raft stores its term and its vote.
@@ -313,11 +315,7 @@ func (s *store) replaceFile() error {
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(path))
 	}
-	dir, err := os.Open(filepath.Dir(s.path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return atomicfile.SyncDir(filepath.Dir(s.path))
 }
 
 func (s *store) copyTo(to *raftboltdb.BoltStore) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/clustervision/luna/internal/netguard"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 const (
@@ -111,7 +112,7 @@ func (s *stream) serve() {
 		if s.ctx.Err() == nil && s.limit.first("accept "+err.Error()) {
 			s.log.Warn("cannot accept raft connections, will retry", "err", err)
 		}
-		if !sleep(s.ctx, 100*time.Millisecond) { // for example, if there are too many open files
+		if sleep.For(s.ctx, 100*time.Millisecond) != nil { // for example, if there are too many open files
 			return
 		}
 	}

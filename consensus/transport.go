@@ -12,6 +12,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 const (
@@ -155,7 +157,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 	}
 	// After a refusal, raft would increase the backoff and send more old entries with each attempt.
 	for end := time.Now().Add(absentTimeout); err == nil && notWritten(req, resp) && time.Now().Before(end); {
-		if !sleep(t.stream.ctx, refusalBackoff) {
+		if sleep.For(t.stream.ctx, refusalBackoff) != nil {
 			return ErrClosed
 		}
 		err = t.send(id, target, req, resp)

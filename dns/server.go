@@ -16,6 +16,7 @@ import (
 	miekg "github.com/miekg/dns"
 
 	"github.com/clustervision/luna/internal/netguard"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -78,10 +79,8 @@ func (s *Server) Run(ctx context.Context) error {
 		if t := s.refresh(); t != nil {
 			notifying.Go(func() { s.notify(ctx, t) })
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, refreshInterval) != nil {
 			return nil
-		case <-time.After(refreshInterval):
 		}
 		select {
 		case <-ctx.Done():

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clustervision/luna/internal/atomicfile"
 )
 
 // Write installs the files of Files, and then removes old zone files of Luna from zoneDir. Files are replaced
@@ -54,27 +56,26 @@ func write(files []File, zoneDir string, group int) error {
 	return nil
 }
 
-// replace writes a temporary file and renames it.
+// replace writes a file. With a group, only root and this group can read it.
 func replace(f File, group int) error {
-	dir := filepath.Dir(f.Path)
-	temp, err := os.CreateTemp(dir, ".luna-*")
-	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("write %s: there is no directory %s: install BIND, or name another with luna cluster set named_zone_dir=DIR named_include_file=FILE: %w", f.Path, dir, err)
-	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", f.Path, err)
-	}
 	mode := fs.FileMode(0o644)
 	if group != 0 {
 		mode = 0o640
-		err = temp.Chown(0, group)
 	}
-	_, errWrite := temp.WriteString(f.Text)
-	if err = errors.Join(err, temp.Chmod(mode), errWrite, temp.Sync(), temp.Close()); err == nil {
-		err = os.Rename(temp.Name(), f.Path)
+	err := atomicfile.ReplaceWith(f.Path, mode, func(temp *os.File) error {
+		if group != 0 {
+			if err := temp.Chown(0, group); err != nil {
+				return err
+			}
+		}
+		_, err := temp.WriteString(f.Text)
+		return err
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("write %s: there is no directory %s: install BIND, or name another with luna cluster set named_zone_dir=DIR named_include_file=FILE: %w", f.Path, filepath.Dir(f.Path), err)
 	}
 	if err != nil {
-		return fmt.Errorf("write %s: %w", f.Path, errors.Join(err, os.Remove(temp.Name())))
+		return fmt.Errorf("write %s: %w", f.Path, err)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/anacrolix/torrent/bencode"
 
 	"github.com/clustervision/luna/internal/bounded"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 const (
@@ -125,9 +126,7 @@ func (d *Download) announceLoop(ctx context.Context, tracker string) {
 				pause = minInterval
 			}
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if sleep.For(ctx, pause) != nil {
 			return
 		}
 	}

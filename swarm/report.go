@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // errNoPredecessor is the result of a report to a head that cannot help the node.
@@ -48,10 +50,7 @@ func (d *Download) reportLoop() {
 		if failures < len(trackers) {
 			continue
 		}
-		select { // no head can assign a predecessor at the moment
-		case <-time.After(minInterval):
-		case <-d.ctx.Done():
-		}
+		_ = sleep.For(d.ctx, minInterval) // no head can assign a predecessor at the moment
 	}
 }
 

@@ -1,51 +1,13 @@
-// Package disk writes files in a way safe against power cuts, and reports how full the disks of a head are.
+// Package disk reports how full the disks of a head are.
 package disk
 
 import (
-	"errors"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/api"
 )
-
-// WriteFile replaces a file. After a power cut, the file has either the old or the new content.
-func WriteFile(path string, content []byte) error {
-	return WriteWith(path, func(w io.Writer) error {
-		_, err := w.Write(content)
-		return err
-	})
-}
-
-// WriteWith is WriteFile for content that a function writes. If the function fails, the file does not change.
-func WriteWith(path string, write func(io.Writer) error) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // fails after the rename
-	err = errors.Join(write(f), f.Sync(), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return err
-	}
-	return SyncDir(filepath.Dir(path))
-}
-
-// SyncDir makes renames and removals in a directory durable.
-func SyncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
 
 // Usage returns how full the file systems of the paths are. Unreadable paths are left out.
 func Usage(paths ...string) []api.Disk {

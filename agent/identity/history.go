@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/clustervision/luna/agent/disk"
+	"github.com/clustervision/luna/internal/atomicfile"
 )
 
 // historyFile is no part of identity.json, whose checksum an older release could not verify with further fields.
@@ -33,7 +33,7 @@ func LoadHistory(dir string) (history []UsedAddress) {
 func SaveHistory(dir string, history []UsedAddress) error {
 	b, err := json.Marshal(history)
 	if err == nil {
-		err = disk.WriteFile(filepath.Join(dir, historyFile), b)
+		err = atomicfile.Save(filepath.Join(dir, historyFile), b)
 	}
 	if err != nil {
 		return fmt.Errorf("write the addresses of this head: %w", err)

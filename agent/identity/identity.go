@@ -16,9 +16,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/agent/disk"
 	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/consensus"
+	"github.com/clustervision/luna/internal/atomicfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -128,7 +128,7 @@ func (id *Identity) Save(dir string) error {
 	summed.Sum = id.sum()
 	b, err := json.MarshalIndent(summed, "", "  ")
 	if err == nil {
-		err = disk.WriteFile(filepath.Join(dir, fileName), b)
+		err = atomicfile.Save(filepath.Join(dir, fileName), b)
 	}
 	if err != nil {
 		return fmt.Errorf("write this head's identity: %w", err)
@@ -141,7 +141,7 @@ func (id *Identity) Save(dir string) error {
 func Remove(dir string) error {
 	err := os.RemoveAll(filepath.Join(dir, fileName))
 	if err == nil {
-		err = disk.SyncDir(dir)
+		err = atomicfile.SyncDir(dir)
 	}
 	for _, name := range []string{keyFile, historyFile, RaftDir} {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
@@ -206,7 +206,7 @@ func JoinKey(dir, token string) (crypto.Signer, error) {
 	}
 	text, err := pki.KeyPEM(key)
 	if err == nil {
-		err = disk.WriteFile(path, []byte(token+"\n"+text))
+		err = atomicfile.Save(path, []byte(token+"\n"+text))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("write this head's key: %w", err)

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/agent/disk"
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/pki"
@@ -19,6 +19,7 @@ import (
 	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/atomicfile"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/backup"
 	"github.com/clustervision/luna/inventory/e94f7f4"
@@ -121,7 +122,7 @@ func (l *Lifecycle) Restore(ctx context.Context, file []byte) (api.RestoreReply,
 		return refuse("the backup's authority cannot be used: %v", err)
 	}
 	var header backup.Header
-	err = disk.WriteWith(filepath.Join(l.cfg.DataDir, restoreFile), func(w io.Writer) (err error) {
+	err = atomicfile.SaveWith(filepath.Join(l.cfg.DataDir, restoreFile), func(w *os.File) (err error) {
 		header, err = unpack(w, file)
 		return err
 	})

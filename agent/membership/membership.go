@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/config"
-	"github.com/clustervision/luna/agent/disk"
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/atomicfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -178,7 +178,7 @@ func (l *Lifecycle) open(id *identity.Identity) (*mesh.Mesh, error) {
 		}
 		err := os.Rename(log, backup)
 		if err == nil {
-			err = disk.SyncDir(l.cfg.DataDir)
+			err = atomicfile.SyncDir(l.cfg.DataDir)
 		}
 		if err != nil {
 			return nil, l.refuse("cannot rename the state of a former cluster: %v", err)

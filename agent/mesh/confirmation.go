@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/clustervision/luna/agent/disk"
+	"github.com/clustervision/luna/internal/atomicfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -26,7 +26,7 @@ func (f *confirmationFile) update(at time.Time, log *slog.Logger) {
 	f.saved = at
 	text, err := at.UTC().MarshalText()
 	if err == nil {
-		err = disk.WriteFile(f.path, text)
+		err = atomicfile.Save(f.path, text)
 	}
 	if err != nil {
 		log.Debug("cannot store the time of the last confirmation", "err", err) // Mesh.watchDisk warns of the disk

@@ -5,7 +5,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/clustervision/luna/agent/disk"
+	"github.com/clustervision/luna/internal/atomicfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -74,7 +74,7 @@ func (f *outvotersFile) write(heads []inventory.ID) error {
 	if err != nil {
 		return err
 	}
-	if err := disk.WriteFile(f.path, text); err != nil {
+	if err := atomicfile.Save(f.path, text); err != nil {
 		return err
 	}
 	f.saved = heads

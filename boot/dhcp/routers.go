@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/ipv6"
 
 	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 const (
@@ -60,14 +61,14 @@ func (w *routerWatch) run(ctx context.Context, solicit func() error, report func
 	defer report(nil)
 	for ctx.Err() == nil {
 		err := solicit()
-		sleep(ctx, routerWait)
+		_ = sleep.For(ctx, routerWait)
 		if err != nil {
 			report(fmt.Errorf("this head cannot look for an IPv6 router (%w): allow ICMPv6, and give the device a link-local address", err))
 			continue
 		}
 		if isCertain, problem := w.count(); isCertain {
 			report(problem)
-			sleep(ctx, routerPause)
+			_ = sleep.For(ctx, routerPause)
 		}
 	}
 }
@@ -87,11 +88,4 @@ func (w *routerWatch) count() (isCertain bool, problem error) {
 	w.heard = false
 	w.unmanaged = netip.Addr{}
 	return true, problem
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/rollout/canary"
@@ -151,10 +152,8 @@ func (r *rollout) await(ctx context.Context, busy []string) error {
 		r.progress("waiting for another command, which redeploys " + nodes)
 	}
 	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(waitInterval):
+		if err := sleep.For(ctx, waitInterval); err != nil {
+			return err
 		}
 		if nodes == "" {
 			return nil

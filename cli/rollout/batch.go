@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/plural"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
@@ -247,10 +248,7 @@ func patiently[T any](ctx context.Context, progress func(string), ask func() (T,
 		if first {
 			progress("waiting for a head: " + err.Error())
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pollInterval):
-		}
+		_ = sleep.For(ctx, pollInterval)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 const (
@@ -50,10 +51,8 @@ func Scontrol() Control {
 			case strings.Contains(message, "Invalid node"):
 				return "", err
 			}
-			select {
-			case <-ctx.Done():
+			if sleep.For(ctx, retryInterval) != nil {
 				return "", err
-			case <-time.After(retryInterval):
 			}
 		}
 	}

@@ -2,6 +2,9 @@ package spelling
 
 import (
 	"strings"
+	"unicode/utf8"
+
+	"github.com/agnivade/levenshtein"
 )
 
 // Explanations of mistakes in names and options, with suggestions.
@@ -14,9 +17,9 @@ const maxDistance = 2
 // edit distance of 1, and so do two swapped letters.
 func Nearest(typed string, words []string) []string {
 	var near []string
-	least := min(maxDistance, (len(typed)-1)/2)
+	least := min(maxDistance, (utf8.RuneCountInString(typed)-1)/2)
 	for _, w := range words {
-		d := EditDistance(strings.ToLower(typed), strings.ToLower(w))
+		d := levenshtein.ComputeDistance(strings.ToLower(typed), strings.ToLower(w))
 		isStart := len(typed) > 1 && strings.HasPrefix(w, typed)
 		if isStart || isSwapped(typed, w) {
 			d = min(d, 1)
@@ -39,26 +42,4 @@ func isSwapped(a, b string) bool {
 		}
 	}
 	return false
-}
-
-// EditDistance returns the Levenshtein distance: the number of letters to insert, remove or
-// replace.
-func EditDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			replaced := diagonal
-			if a[i] != b[j] {
-				replaced++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(replaced, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clustervision/luna/agent"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // serviceState is the state of the agent, also before the agent has read its data.
@@ -63,11 +64,9 @@ func notify(ctx context.Context, state *serviceState, log *slog.Logger) {
 		if !ready {
 			interval = 100 * time.Millisecond // systemctl start waits
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, interval) != nil {
 			send(daemon.SdNotifyStopping)
 			return
-		case <-time.After(interval):
 		}
 	}
 }

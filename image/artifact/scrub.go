@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/atomicfile"
 )
 
 const (
@@ -122,7 +124,7 @@ func (s *Store) SetAside(sum string) (path string, err error) {
 	if err = os.Rename(s.Path(sum), path); errors.Is(err, fs.ErrNotExist) {
 		return path, nil
 	}
-	if err = errors.Join(err, SyncDir(s.dir)); err != nil {
+	if err = errors.Join(err, atomicfile.SyncDir(s.dir)); err != nil {
 		return path, fmt.Errorf("set aside a damaged artifact: %w", err)
 	}
 	return path, nil

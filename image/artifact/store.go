@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/atomicfile"
 )
 
 const (
@@ -47,7 +49,7 @@ type Store struct {
 func Open(dir string) (*Store, error) {
 	err := os.MkdirAll(dir, 0o700)
 	if err == nil {
-		err = SyncDir(filepath.Dir(dir))
+		err = atomicfile.SyncDir(filepath.Dir(dir))
 	}
 	var drafts []string
 	var abs string
@@ -134,7 +136,7 @@ func (s *Store) commit(draft *os.File, hash func() (string, error)) (sum string,
 	if err := s.rename(draft.Name(), sum); err != nil {
 		return "", err
 	}
-	if err := errors.Join(s.close(draft), SyncDir(s.dir)); err != nil {
+	if err := errors.Join(s.close(draft), atomicfile.SyncDir(s.dir)); err != nil {
 		return "", fmt.Errorf("%w: the artifact %s may be lost after a power failure", err, sum)
 	}
 	return sum, nil
@@ -227,7 +229,7 @@ func (s *Store) Remove(sum string) error {
 	s.indexes.prune()
 	blockIndexes(s).prune()
 	NotesOf(s).files.prune()
-	if err = errors.Join(err, SyncDir(s.dir)); err != nil {
+	if err = errors.Join(err, atomicfile.SyncDir(s.dir)); err != nil {
 		return fmt.Errorf("remove an artifact: %w", err)
 	}
 	return nil
@@ -251,13 +253,4 @@ func hashOf(ctx context.Context, r io.Reader) (string, error) {
 
 func isHash(s string) bool {
 	return len(s) == 64 && strings.Trim(s, "0123456789abcdef") == ""
-}
-
-// SyncDir writes the names in a directory to disk.
-func SyncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }

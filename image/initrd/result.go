@@ -11,7 +11,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/internal/atomicfile"
 )
 
 // epoch is the modification time of the input files of a build. With a fixed time each build has the same
@@ -71,7 +71,7 @@ func finishInitrd(microcode []byte, work, compressor, to string) error {
 	if err := os.Rename(part, to); err != nil {
 		return err
 	}
-	return artifact.SyncDir(filepath.Dir(to))
+	return atomicfile.SyncDir(filepath.Dir(to))
 }
 
 func copyCompressed(w io.Writer, in io.Reader) error {

@@ -1,6 +1,7 @@
 package oci
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,12 +12,15 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 )
 
 const (
 	// maxWaitMinutes limits the sum of the pauses for one request.
 	maxWaitMinutes = 10
+	// maxPause limits a pause that the server does not ask for.
+	maxPause = time.Minute
 	// maxFailures limits the failed attempts of a request. Rate limits do not count.
 	maxFailures = 5
 )
@@ -29,6 +33,19 @@ type busyError struct {
 }
 
 func (e *busyError) Error() string { return e.cause.Error() }
+
+// after returns the error for backoff.Retry. waited is the sum of the earlier pauses.
+func (e *busyError) after(waited time.Duration) error {
+	pause := cmp.Or(e.pause, maxPause)
+	switch {
+	case pause > maxWaitMinutes*time.Minute-waited:
+		return backoff.Permanent(fmt.Errorf("%s limits the rate of requests, and Luna waits at most %d minutes: import again in %v or later, log in, or use a mirror (%w)",
+			e.host, maxWaitMinutes, pause.Round(time.Second), e))
+	case e.pause > 0:
+		return backoff.RetryAfter(e.pause, e)
+	}
+	return e
+}
 
 // checkBusy returns a busyError for such an answer. The errors of go-containerregistry lack the headers.
 func checkBusy(answer *http.Response) error {
@@ -44,7 +61,7 @@ func checkBusy(answer *http.Response) error {
 		if err != nil {
 			now = time.Now()
 		}
-		e.pause = end.Sub(now)
+		e.pause = max(end.Sub(now), 0)
 	}
 	return e
 }
@@ -54,32 +71,21 @@ func checkBusy(answer *http.Response) error {
 func retry[T any](ctx context.Context, temporary func(error) bool, request func() (T, error)) (T, error) {
 	var waited time.Duration
 	failures := 0
-	for backoff := time.Second; ; backoff = min(2*backoff, time.Minute) {
+	attempt := func() (T, error) {
 		result, err := request()
-		if err == nil {
-			return result, nil
+		if busy, isBusy := errors.AsType[*busyError](err); isBusy {
+			return result, busy.after(waited)
 		}
-		pause := backoff
-		busy, isBusy := errors.AsType[*busyError](err)
-		if !isBusy {
-			failures++
-		} else if busy.pause > 0 {
-			pause = busy.pause
+		failures++
+		if err != nil && (failures == maxFailures || !temporary(err)) {
+			return result, backoff.Permanent(err)
 		}
-		switch {
-		case isBusy && pause > maxWaitMinutes*time.Minute-waited:
-			return result, fmt.Errorf("%s limits the rate of requests, and Luna waits at most %d minutes: import again in %v or later, log in, or use a mirror (%w)",
-				busy.host, maxWaitMinutes, pause.Round(time.Second), busy)
-		case !isBusy && (failures == maxFailures || !temporary(err)):
-			return result, err
-		}
-		select {
-		case <-ctx.Done():
-			return result, context.Cause(ctx)
-		case <-time.After(pause):
-			waited += pause
-		}
+		return result, err
 	}
+	pauses := &backoff.ExponentialBackOff{InitialInterval: time.Second, Multiplier: 2, MaxInterval: maxPause}
+	count := func(_ error, pause time.Duration) { waited += pause } // the library's limit would include slow requests
+	result, err := backoff.Retry(ctx, attempt, backoff.WithBackOff(pauses), backoff.WithMaxElapsedTime(0), backoff.WithNotify(count))
+	return result, backoff.LastError(err)
 }
 
 // isTemporary reports whether an error is a broken connection or a fault of a server.

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // Console stores the serial output of a machine as plain text, and writes a log with the seconds since power-on.
@@ -87,9 +89,7 @@ func (c *Console) WaitFor(ctx context.Context, pattern *regexp.Regexp) (string, 
 			return "", fmt.Errorf("it is off and has not printed %q; its last lines:\n%s", pattern, lastLines(c.String(), 5))
 		}
 		pause := min(pollInterval+100*time.Since(began), 5*pollInterval) // the search in a long text must not slow down the machine
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if sleep.For(ctx, pause) != nil {
 			return "", fmt.Errorf("it has not printed %q: %w; its last lines:\n%s", pattern, ctx.Err(), lastLines(c.String(), 5))
 		}
 	}

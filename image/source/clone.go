@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/image/artifact"
 	"github.com/clustervision/luna/image/sandbox"
+	"github.com/clustervision/luna/internal/atomicfile"
 )
 
 // Clone copies the tree from to the path to, which must not exist or be an empty directory. A clone has the same content as
@@ -49,7 +50,7 @@ func clone(ctx context.Context, from, to string, progress artifact.Progress) err
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(draft))
 	}
-	return artifact.SyncDir(filepath.Dir(to))
+	return atomicfile.SyncDir(filepath.Dir(to))
 }
 
 // cloneTarget checks the target of a clone and returns its path without links.

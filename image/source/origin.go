@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/image/artifact"
+	"github.com/clustervision/luna/internal/atomicfile"
 )
 
 // maxOrigin limits the size of an origin file, in bytes. It suffices for more than 500,000 packs.
@@ -47,7 +47,7 @@ func WriteOrigin(tree string, marks []string) error {
 		return err
 	}
 	if len(marks) == 0 {
-		return artifact.SyncDir(filepath.Dir(path))
+		return atomicfile.SyncDir(filepath.Dir(path))
 	}
 	f := OpenOrigin(tree)
 	defer f.Close()
@@ -77,7 +77,7 @@ func (o OriginFile) Add(marks []string) error {
 	if _, err := o.file.WriteString(strings.Join(marks, "\n") + "\n"); err != nil {
 		return err
 	}
-	return errors.Join(o.file.Sync(), artifact.SyncDir(filepath.Dir(o.file.Name())))
+	return errors.Join(o.file.Sync(), atomicfile.SyncDir(filepath.Dir(o.file.Name())))
 }
 
 // Close closes the file.

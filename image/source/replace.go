@@ -15,8 +15,8 @@ import (
 	"github.com/pkg/xattr"
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/image/artifact"
 	"github.com/clustervision/luna/image/sandbox"
+	"github.com/clustervision/luna/internal/atomicfile"
 )
 
 // Replacement creates a tree, or replaces it, in one step. The new tree grows in a directory beside the tree that only root
@@ -156,7 +156,7 @@ func (r *Replacement) Commit(ctx context.Context, record func() error) error {
 	if err := exchange(r.Draft, r.Tree); err != nil {
 		return errors.Join(err, WriteOrigin(r.Tree, origin))
 	}
-	err = artifact.SyncDir(filepath.Dir(r.Tree))
+	err = atomicfile.SyncDir(filepath.Dir(r.Tree))
 	if err == nil {
 		err = WriteOrigin(r.Tree, r.Origin)
 	}

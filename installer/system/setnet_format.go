@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"text/template"
+	"uuid"
 
 	"github.com/clustervision/luna/installer/network"
 	"github.com/clustervision/luna/installer/tree"
@@ -128,7 +129,7 @@ func renderKeyfiles(_ tree.Tree, p plan.Plan, booted network.Interface) (files [
 // formatUUID returns a UUID of RFC 9562 with the given version. The other bits are those of id.
 func formatUUID(id []byte, version byte) string {
 	id[6], id[8] = id[6]&0x0f|version<<4, id[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+	return uuid.UUID(id).String()
 }
 
 // renderIfcfg returns a file ifcfg-NAME for each interface, as Luna 1.2, and files for static routes. If a variable

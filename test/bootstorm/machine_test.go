@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/lab"
 )
@@ -111,7 +112,7 @@ func (m *machine) install(ctx context.Context, last string) error {
 				return err
 			}
 		}
-		pause(ctx, rand.N(time.Second))
+		_ = sleep.For(ctx, rand.N(time.Second))
 	}
 	return nil
 }
@@ -123,17 +124,9 @@ func (m *machine) download(ctx context.Context, end float64) error {
 		if err := m.report(ctx, plan.Report{Stage: plan.StageDownload, Percent: percent}); err != nil {
 			return err
 		}
-		pause(ctx, 2*time.Second)
+		_ = sleep.For(ctx, 2*time.Second)
 	}
 	return nil
-}
-
-// pause simulates the work of a machine.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 func failInPartscript(ctx context.Context, m *machine) error {
@@ -154,7 +147,7 @@ func repeatDHCP(ctx context.Context, m *machine) error {
 		if first {
 			m.fault.knownAfter(addressTimeout)
 		}
-		pause(ctx, 20*time.Second)
+		_ = sleep.For(ctx, 20*time.Second)
 	}
 	return nil
 }
@@ -178,7 +171,7 @@ func acceptForeignServer(ctx context.Context, m *machine) error {
 		if err := m.AcceptOffer(m.MAC(), netip.MustParseAddr("10.30.9.9"), netip.MustParseAddr("10.30.0.99")); err != nil {
 			return err
 		}
-		pause(ctx, 4*time.Second)
+		_ = sleep.For(ctx, 4*time.Second)
 	}
 	return nil
 }
@@ -193,7 +186,7 @@ func rebootRepeatedly(ctx context.Context, m *machine) error {
 			return err
 		}
 		m.boots++
-		pause(ctx, 3*time.Second)
+		_ = sleep.For(ctx, 3*time.Second)
 	}
 	return nil
 }

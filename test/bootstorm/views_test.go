@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -53,7 +54,7 @@ func watch(ctx context.Context, t *testing.T, s *site.Site) views {
 				if err := v.update(ctx); err != nil && ctx.Err() == nil {
 					t.Errorf("%s: %v", v.name, err)
 				}
-				pause(ctx, time.Second)
+				_ = sleep.For(ctx, time.Second)
 			}
 		})
 	}

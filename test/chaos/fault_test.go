@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -154,9 +155,9 @@ func (tr *faultInjector) inject(ctx context.Context, f fault) {
 			must(tr.T, current.end(tr.Context(), selected))
 			tr.history.fault(current.kind, what, began)
 		})
-		pause(ctx, time.Duration(rand.IntN(1000))*time.Millisecond)
+		_ = sleep.For(ctx, time.Duration(rand.IntN(1000))*time.Millisecond)
 	}
-	pause(ctx, long)
+	_ = sleep.For(ctx, long)
 	rand.Shuffle(len(ends), func(i, j int) { ends[i], ends[j] = ends[j], ends[i] })
 	for _, end := range ends {
 		end()
@@ -189,7 +190,7 @@ func (tr *faultInjector) targets(ctx context.Context) []*site.Head {
 // waitForRecovery waits only for a moment.
 func (tr *faultInjector) waitForRecovery(ctx context.Context) {
 	if rand.IntN(3) == 0 {
-		pause(ctx, 200*time.Millisecond)
+		_ = sleep.For(ctx, 200*time.Millisecond)
 		return
 	}
 	for _, d := range tr.endpoints {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/site"
 )
@@ -53,7 +54,7 @@ func writer(ctx context.Context, t *testing.T, id int, endpoints []*endpoint) *l
 			t.Error(unexpected)
 		}
 		if o.status == unreachable {
-			pause(ctx, 50*time.Millisecond)
+			_ = sleep.For(ctx, 50*time.Millisecond)
 		}
 		return o.status
 	}
@@ -88,7 +89,7 @@ func (l *ledger) addUnnamed(ctx context.Context, t *testing.T, d *endpoint) (str
 	}
 	switch {
 	case f == unreachable:
-		pause(ctx, 50*time.Millisecond)
+		_ = sleep.For(ctx, 50*time.Millisecond)
 	case f == done && len(answer.Names) != 1:
 		t.Errorf("%s: a node was added, with the names %q", d.head, answer.Names)
 		return "", unknown
@@ -238,10 +239,10 @@ func (k *killer) kill(want int) {
 			h.Agent.Kill9()
 			k.kills++
 		}
-		pause(k.Context(), time.Duration(rand.IntN(1500))*time.Millisecond)
+		_ = sleep.For(k.Context(), time.Duration(rand.IntN(1500))*time.Millisecond)
 		if rand.IntN(4) == 0 { // kill the agent at a random moment of the start
 			must(k.T, heads[0].Launch())
-			pause(k.Context(), time.Duration(rand.IntN(400))*time.Millisecond)
+			_ = sleep.For(k.Context(), time.Duration(rand.IntN(400))*time.Millisecond)
 			heads[0].Agent.Kill9()
 			k.kills++
 			k.again++
@@ -263,7 +264,7 @@ func (k *killer) wait() {
 	for _, d := range endpoints {
 		must(k.T, changes(k.Context(), d))
 	}
-	pause(k.Context(), time.Duration(rand.IntN(1500))*time.Millisecond)
+	_ = sleep.For(k.Context(), time.Duration(rand.IntN(1500))*time.Millisecond)
 }
 
 // changes waits until the endpoint accepts a change.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/site"
 )
@@ -75,7 +76,7 @@ func (l *load) client(ctx context.Context, id int, endpoints []*endpoint) {
 		if o.status == unreachable {
 			wait = 50 * time.Millisecond // a connection to a dead head fails immediately
 		}
-		pause(ctx, wait)
+		_ = sleep.For(ctx, wait)
 	}
 }
 
@@ -166,7 +167,7 @@ func TestLinearizable(t *testing.T) {
 	defer stop()
 	clients.Go(func() {
 		defer stop()
-		pause(ctx, long)
+		_ = sleep.For(ctx, long)
 		if err := site.Until(ctx, 2*time.Minute, "the history is sufficient", h.sufficient); err != nil && t.Context().Err() == nil {
 			t.Error(err)
 		}

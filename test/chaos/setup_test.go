@@ -77,14 +77,6 @@ func settle(ctx context.Context, s *site.Site) error {
 	})
 }
 
-// pause waits for d or until the context ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
-
 // sockets returns an endpoint for the socket of each head.
 func sockets(s *site.Site) (endpoints []*endpoint) {
 	for _, h := range s.Heads {

@@ -16,6 +16,8 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 	"github.com/insomniacslk/dhcp/dhcpv4/nclient4"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // Client is a simulated node that shares the network card of a host with other clients. So a test can boot hundreds of nodes.
@@ -184,7 +186,7 @@ func (c *Client) Report(ctx context.Context, report any, heads int) error {
 func (c *Client) request(ctx context.Context, head int, path string, body []byte) (answer []byte, err error) {
 	const attempts = 20
 	for i := range attempts {
-		if i > 0 && wait(ctx, time.Second) != nil {
+		if i > 0 && sleep.For(ctx, time.Second) != nil {
 			break
 		}
 		if answer, err = c.do(ctx, "http://"+c.heads[(head+i)%len(c.heads)]+path, body); err == nil {

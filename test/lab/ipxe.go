@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // ipxe runs boot scripts like iPXE, on a machine without a user. A command that is not implemented fails, like in an
@@ -161,7 +163,7 @@ func (x *ipxe) command(ctx context.Context, words []string) error {
 		if err != nil {
 			return err
 		}
-		return wait(ctx, time.Duration(seconds)*time.Second)
+		return sleep.For(ctx, time.Duration(seconds)*time.Second)
 	case "dhcp", "ifconf":
 		return x.dhcp(ctx)
 	case "ifopen", "iflinkwait", "sync":
@@ -269,7 +271,7 @@ func (x *ipxe) menu(ctx context.Context, command string, options map[string]stri
 		if err != nil || milliseconds == 0 {
 			return errors.New("nobody is there to choose")
 		}
-		if err := wait(ctx, time.Duration(milliseconds)*time.Millisecond); err != nil {
+		if err := sleep.For(ctx, time.Duration(milliseconds)*time.Millisecond); err != nil {
 			return err
 		}
 		choice := options["default"]
@@ -363,14 +365,4 @@ func number(args []string, i int) (int, error) {
 		return 0, errors.New("a number is missing")
 	}
 	return strconv.Atoi(args[i])
-}
-
-// wait waits for the duration d or until the context ends.
-func wait(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/pin/tftp/v3"
 
 	"github.com/clustervision/luna/image/qemu"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // NodeConfig describes a simulated node. Only Name is required.
@@ -104,7 +105,7 @@ func (n *Node) Boot(ctx context.Context) (Booted, error) {
 			return booted, nil
 		}
 		fmt.Fprintf(n.console, "boot failed: %v\n", err)
-		if wait(ctx, 3*time.Second) != nil {
+		if sleep.For(ctx, 3*time.Second) != nil {
 			return Booted{}, fmt.Errorf("lab: node %s: %w (%w)", n.name, err, ctx.Err())
 		}
 	}

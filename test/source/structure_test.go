@@ -52,6 +52,7 @@ var fences = map[string][]string{
 	"github.com/stmcginnis/gofish":     {"bmc"},
 	"github.com/gosnmp/gosnmp":         {"agent/switches/discovery"},
 	"github.com/danielgtaylor/huma":    {"agent/server"},
+	"github.com/google/renameio":       {"internal/atomicfile"},
 	"github.com/miekg/dns":             {"dns"},
 	"github.com/prometheus/":           {"agent/metrics"},
 	"github.com/xuri/excelize":         {"cli/input"},
