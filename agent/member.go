@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/agent/bootserver"
-	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/console"
 	"github.com/clustervision/luna/agent/doctor"
@@ -26,6 +25,7 @@ import (
 	"github.com/clustervision/luna/agent/metrics"
 	"github.com/clustervision/luna/agent/observe"
 	"github.com/clustervision/luna/agent/power"
+	"github.com/clustervision/luna/agent/prepare"
 	"github.com/clustervision/luna/agent/redeploy"
 	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/agent/status"
@@ -66,7 +66,7 @@ type member struct {
 type backend struct {
 	*mesh.Replica
 	*status.Reporter
-	*checks.Checker
+	*prepare.Preparer
 	*membership.Lifecycle
 	*membership.Authority
 	*membership.Manager
@@ -106,12 +106,7 @@ func (b backend) Status(ctx context.Context) (api.ClusterStatus, error) {
 // Prepare completes a command, after the inventory has got the present addresses of the local head.
 func (b backend) Prepare(ctx context.Context, c inventory.Command) (inventory.Command, error) {
 	b.recordAddresses(ctx)
-	return b.Checker.Prepare(ctx, c)
-}
-
-// Notices returns warnings about a valid command, also from the tables of the switches.
-func (b backend) Notices(c inventory.Command) []string {
-	return append(b.Checker.Notices(c), b.PortNotices(c)...)
+	return b.Preparer.Prepare(ctx, c)
 }
 
 // openMember opens the ports and files of a member. After an error, openMember closes the ports again.
@@ -134,8 +129,8 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	if err != nil {
 		return nil, err
 	}
-	checker := checks.New(cfg.DataDir, m.machine)
-	if m.images, err = images.New(m.mesh, checker); err != nil {
+	preparer := prepare.New(cfg.DataDir, m.machine)
+	if m.images, err = images.New(m.mesh, preparer); err != nil {
 		return nil, err
 	}
 	m.logins = power.NewLogins(m.mesh)
@@ -162,7 +157,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	m.mesh.Peer.WhileLeader(redeployments.EndLapsedTurns)
 	authority := membership.NewAuthority(m.mesh, reporter)
 	b := backend{
-		m.mesh.Replica, reporter, checker, a.lifecycle, authority, membership.NewManager(m.mesh, authority),
+		m.mesh.Replica, reporter, preparer, a.lifecycle, authority, membership.NewManager(m.mesh, authority),
 		m.images, images.NewTrees(m.images), m.power, exports.New(m.mesh), m.switches, m.events, registry, m.console, nil, nil, m.page,
 		redeployments,
 		logs{m.mesh, &a.log},

@@ -17,10 +17,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
@@ -296,12 +294,9 @@ func (h *testHead) Prepare(_ context.Context, c inventory.Command) (inventory.Co
 	return c, nil
 }
 
-// Review applies the rules of a head.
-func (h *testHead) Review(c inventory.Command, before, after *inventory.Inventory) ([]string, error) {
-	return settings.Review(c, before, after)
+func (*testHead) PortNotices(inventory.Command, *inventory.Inventory, *inventory.Inventory) ([]string, error) {
+	return nil, nil
 }
-
-func (h *testHead) Notices(c inventory.Command) []string { return checks.New("", h.machine).Notices(c) }
 
 // testKernels are the kernels in every osimage tree. The first kernel is the default.
 var testKernels = []string{"6.1.0-9-amd64", "6.1.0-10-amd64"}

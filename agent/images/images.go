@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/prepare"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/boot/racks"
 	"github.com/clustervision/luna/image/artifact"
@@ -29,11 +29,11 @@ type Images struct {
 	// Files has what nodes load from this head.
 	Files *boot.Files
 
-	mesh    *mesh.Mesh
-	checker *checks.Checker
-	store   *artifact.Store
-	swarm   *swarm.Swarm
-	tracker *swarm.Tracker
+	mesh     *mesh.Mesh
+	preparer *prepare.Preparer
+	store    *artifact.Store
+	swarm    *swarm.Swarm
+	tracker  *swarm.Tracker
 
 	packing  sync.Mutex             // held while artifacts are packed or removed
 	building atomic.Pointer[string] // name of the osimage whose pack holds packing
@@ -42,12 +42,12 @@ type Images struct {
 }
 
 // New opens the store and the swarm.
-func New(m *mesh.Mesh, checker *checks.Checker) (*Images, error) {
+func New(m *mesh.Mesh, preparer *prepare.Preparer) (*Images, error) {
 	store, err := artifact.Open(filepath.Join(m.Config.DataDir, "artifacts"))
 	if err != nil {
 		return nil, err
 	}
-	i := &Images{mesh: m, checker: checker, store: store}
+	i := &Images{mesh: m, preparer: preparer, store: store}
 	i.Files = &boot.Files{Path: i.Path, Installers: &boot.Installers{Path: m.Config.Installer, Dir: m.Config.DataDir}, Logger: m.Log}
 	i.swarm, err = swarm.New(swarm.Config{
 		Listen: m.Config.Bind, PortMin: m.Config.SwarmPortMin, PortMax: m.Config.SwarmPortMax,

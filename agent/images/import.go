@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/prepare"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/image/imagecheck"
 	"github.com/clustervision/luna/image/oci"
@@ -93,7 +93,7 @@ func (j *treeJob) explain(job string, err error, secrets ...string) error {
 
 // importFrom does the steps of an import, and returns the last event.
 func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportImageRequest) (last api.JobEvent, err error) {
-	if from.Path != "" && checks.Contains(j.path, from.Path) {
+	if from.Path != "" && prepare.Contains(j.path, from.Path) {
 		return last, j.refuse("the source is in '%s', which the import replaces: move it, or choose another directory with --path", j.path)
 	}
 	j.progress(api.JobEvent{Phase: "source", Message: "reading " + from.String()})
@@ -147,7 +147,7 @@ func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportI
 }
 
 func (j *treeJob) hasKernel() bool {
-	_, err := checks.Kernel(j.name, j.Draft, "")
+	_, err := prepare.Kernel(j.name, j.Draft, "")
 	return err == nil
 }
 

@@ -9,8 +9,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/config"
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/prepare"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/image/source"
@@ -38,10 +39,10 @@ func (i *Images) Clone(ctx context.Context, by inventory.Asker, name string, r a
 	if err := needTree(i.mesh.View(), from); err != nil {
 		return err
 	}
-	if err := i.checker.Tree(name, from.Path); err != nil {
+	if err := i.preparer.Tree(name, from.Path); err != nil {
 		return err
 	}
-	if err := i.checker.Tree(r.To, r.Path); err != nil {
+	if err := i.preparer.Tree(r.To, r.Path); err != nil {
 		return err
 	}
 	if err := checkWritable(r.To, filepath.Dir(r.Path)); err != nil {
@@ -63,7 +64,7 @@ func (i *Images) Clone(ctx context.Context, by inventory.Asker, name string, r a
 
 // needTree refuses an osimage whose tree is missing on the local head, and names the remedy.
 func needTree(inv *inventory.Inventory, o *inventory.OSImage) error {
-	err := checks.Directory(o.Name, o.Path)
+	err := prepare.Directory(o.Name, o.Path)
 	if err == nil {
 		return nil
 	}
@@ -86,7 +87,7 @@ func (i *Images) finish(ctx context.Context, by inventory.Asker, c inventory.Com
 	if err != nil {
 		return err
 	}
-	last.Phase, last.Written = api.JobDone, new(checks.WrittenOf(i.mesh.View(), inventory.IntentOf(c), result))
+	last.Phase, last.Written = api.JobDone, new(mesh.WrittenOf(i.mesh.View(), inventory.IntentOf(c), result))
 	last.Written.Warnings = append(last.Written.Warnings, erasures...)
 	progress(last)
 	return nil
@@ -125,7 +126,7 @@ func (i *Images) Grab(ctx context.Context, name string, r api.GrabRequest, progr
 	}
 	err := needTree(i.mesh.View(), o)
 	if err == nil {
-		err = i.checker.Tree(name, o.Path)
+		err = i.preparer.Tree(name, o.Path)
 	}
 	if err == nil {
 		err = checkWritable(name, o.Path)

@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/prepare"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/checks/settings"
@@ -53,7 +53,7 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 	if !ok {
 		return inventory.NotFound("osimage", name)
 	}
-	if err := i.checker.Tree(name, o.Path); err != nil {
+	if err := i.preparer.Tree(name, o.Path); err != nil {
 		return err
 	}
 	if err := needTree(inv, o); err != nil {
@@ -110,7 +110,7 @@ func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progre
 	if err := method.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
 		return nil, err
 	}
-	k, err := checks.Kernel(o.Name, o.Path, o.KernVer)
+	k, err := prepare.Kernel(o.Name, o.Path, o.KernVer)
 	return &packer{
 		Images: i, start: inv, osimage: o, kernel: initrd.Kernel(k), progress: progress,
 		hasKeys: settings.HasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
@@ -122,7 +122,7 @@ func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progre
 // run packs the tree, and calls publish with the decision about the new version. The caller must hold the lock packing.
 func (p *packer) run(ctx context.Context, r api.PackRequest, from origin.Origin, publish func(origin.Decision) error) error {
 	o, message := p.osimage, p.kernel.Version
-	if newest, err := checks.Kernel(o.Name, o.Path, ""); err == nil && !sameFlavour(newest.Version, p.kernel.Version) {
+	if newest, err := prepare.Kernel(o.Name, o.Path, ""); err == nil && !sameFlavour(newest.Version, p.kernel.Version) {
 		message += fmt.Sprintf(", as set; the image directory also has %[2]s: luna osimage set %[1]s kernver=%[2]s", o.Name, newest.Version)
 	}
 	p.progress(api.JobEvent{Phase: "kernel", Message: message})

@@ -12,7 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clustervision/luna/agent/checks"
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/prepare"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/image/artifact"
 	"github.com/clustervision/luna/image/origin"
@@ -46,7 +47,7 @@ func startTreeJob(ctx context.Context, i *Images, by inventory.Asker, name, path
 	}
 	j.path = filepath.Clean(j.path)
 	for o := range inv.OSImages() {
-		if o.Name != name && (checks.Contains(o.Path, j.path) || checks.Contains(j.path, o.Path)) {
+		if o.Name != name && (prepare.Contains(o.Path, j.path) || prepare.Contains(j.path, o.Path)) {
 			return nil, j.refuse("'%s' overlaps '%s', the directory of osimage '%s': choose another directory with --path", j.path, o.Path, o.Name)
 		}
 	}
@@ -86,7 +87,7 @@ func (j *treeJob) plan(ctx context.Context, s inventory.OSImageSettings) (invent
 	if err != nil {
 		return nil, nil, err
 	}
-	c, err := j.checker.Prepare(ctx, inventory.Apply{Document: document})
+	c, err := j.preparer.Prepare(ctx, inventory.Apply{Document: document})
 	if err == nil {
 		err = j.mesh.View().CheckRequest(c)
 	}
@@ -176,11 +177,11 @@ func (j *treeJob) meter(phase string) func(done, total int64) {
 // the newest one. The result is "" if the setting stays, as an empty one does.
 func (j *treeJob) kernel(otherwise string) string {
 	if j.before != nil {
-		if _, err := checks.Kernel(j.name, j.Draft, j.before.KernVer); err == nil {
+		if _, err := prepare.Kernel(j.name, j.Draft, j.before.KernVer); err == nil {
 			return ""
 		}
 	}
-	k, _ := checks.Kernel(j.name, j.Draft, otherwise) // the pack reports a missing kernel
+	k, _ := prepare.Kernel(j.name, j.Draft, otherwise) // the pack reports a missing kernel
 	return k.Version
 }
 
@@ -211,7 +212,7 @@ func (j *treeJob) commit(ctx context.Context, origin origin.Origin, settings, pu
 			case err != nil:
 				return err
 			case last.Written == nil:
-				last.Written = new(checks.WrittenOf(j.mesh.View(), inventory.IntentOf(c), result))
+				last.Written = new(mesh.WrittenOf(j.mesh.View(), inventory.IntentOf(c), result))
 			}
 			last.Written.Warnings = append(last.Written.Warnings, erasures...)
 		}

@@ -258,7 +258,7 @@ func (r *room) change(c inventory.Command) {
 		err = r.do(c)
 	}
 	after := r.View()
-	warnings := addresses.Announce(before, after)
+	warnings, _ := addresses.Announce(nil, before, after)
 	if err != nil {
 		return
 	}

@@ -37,7 +37,8 @@ func TestExchangedMachines(t *testing.T) {
 			if err := r.do(c); err != nil {
 				t.Fatal(err)
 			}
-			return strings.Join(addresses.Announce(before, r.View()), "\n")
+			warnings, _ := addresses.Announce(nil, before, r.View())
+			return strings.Join(warnings, "\n")
 		}
 		answer("n3")
 		answer("n4")

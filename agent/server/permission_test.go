@@ -126,7 +126,10 @@ func (*fullHead) Fresh(context.Context) error { return nil }
 func (*fullHead) Prepare(_ context.Context, c inventory.Command) (inventory.Command, error) {
 	return c, nil
 }
-func (*fullHead) Notices(inventory.Command) []string                 { return nil }
+func (*fullHead) PortNotices(inventory.Command, *inventory.Inventory, *inventory.Inventory) ([]string, error) {
+	return nil, nil
+}
+
 func (*fullHead) Self(context.Context) (api.HeadStatus, error)       { return api.HeadStatus{}, nil }
 func (*fullHead) Heads(context.Context) ([]api.Head, error)          { return nil, nil }
 func (*fullHead) Status(context.Context) (api.ClusterStatus, error)  { return api.ClusterStatus{}, nil }

@@ -113,13 +113,3 @@ func recoveryWarnings(ctx context.Context, b Backend) ([]string, error) {
 	}
 	return append([]string{}, erasure.Announce(now, then)...), nil
 }
-
-// announce adds warnings about the disks of nodes. Clients print no warnings of a dry run, so these become notices, too.
-func announce(w *api.Written, warnings []string, dry bool) {
-	w.Warnings = append(w.Warnings, warnings...)
-	if dry {
-		for _, text := range warnings {
-			w.Notice = strings.TrimSpace(w.Notice + "\nafter this change, " + text)
-		}
-	}
-}

@@ -46,7 +46,7 @@ func (s *server) history() {
 			}
 		}
 		if in.Check {
-			served(ctx).undos.mark(backend(ctx), out.Body)
+			served(ctx).undos.mark(ctx, backend(ctx), out.Body)
 		}
 		return out, nil
 	})

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"context"
 	"sync"
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/checks"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -28,7 +30,7 @@ type undoCheck struct {
 }
 
 // mark sets Undoable in the entries whose undo passes a dry run.
-func (u *undoChecks) mark(b StateBackend, entries []api.Entry) {
+func (u *undoChecks) mark(ctx context.Context, b Backend, entries []api.Entry) {
 	start := time.Now()
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -38,25 +40,25 @@ func (u *undoChecks) mark(b StateBackend, entries []api.Entry) {
 	}
 	for i, e := range entries {
 		if start.After(u.results[e.ID].expires) && time.Since(start) < undoBudget {
-			u.results[e.ID] = checkUndo(b, e.ID)
+			u.results[e.ID] = checkUndo(ctx, b, e.ID)
 		}
 		entries[i].Undoable = u.results[e.ID].accepted
 	}
 }
 
-func checkUndo(b StateBackend, entry uint64) undoCheck {
+func checkUndo(ctx context.Context, b Backend, entry uint64) undoCheck {
 	start := time.Now()
-	accepted := accepts(b, inventory.UndoChange{Entry: entry})
+	accepted := accepts(ctx, b, inventory.UndoChange{Entry: entry})
 	return undoCheck{start.Add(undoAge + undoPatience*time.Since(start)), accepted}
 }
 
-// accepts is a dry run without the description of the changes.
-func accepts(b StateBackend, c inventory.Command) bool {
+// accepts is an administrator's dry run without the description of the changes.
+func accepts(ctx context.Context, b Backend, c inventory.Command) bool {
 	now := b.View()
 	_, _, then, err := b.Preview(inventory.Asker{}, c)
 	if err != nil || then == nil {
 		return false
 	}
-	_, err = review(b, c, now, then)
+	_, err = checksFor(ctx, b, api.Caller{Role: api.RoleAdmin}).Run(checks.Fault, c, now, then)
 	return err == nil
 }

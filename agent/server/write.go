@@ -7,13 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/agent/checks"
+	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/checks/addresses"
-	"github.com/clustervision/luna/checks/erasure"
+	"github.com/clustervision/luna/checks"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/maintenance"
-	"github.com/clustervision/luna/rollout/targets"
 )
 
 // changesOf renders the changes between two states. Without secrets, the passwords are masked, but not the scripts.
@@ -58,8 +55,8 @@ type StateBackend interface {
 	// Prepare completes a command. Prepare returns an error if the local head lacks a directory, a kernel or a user
 	// for the command.
 	Prepare(ctx context.Context, c inventory.Command) (inventory.Command, error)
-	// Notices returns warnings about a valid command, for example about a setting without effect.
-	Notices(c inventory.Command) []string
+	// PortNotices is the check of the switch ports that a command sets.
+	PortNotices(c inventory.Command, before, after *inventory.Inventory) ([]string, error)
 	// Preview returns the result, the changes and the resulting state of a command without applying the command.
 	Preview(by inventory.Asker, c inventory.Command) (inventory.Result, []inventory.Change, *inventory.Inventory, error)
 	// Propose commits a command and returns when the local head has applied the command. If the state machine
@@ -72,25 +69,10 @@ type StateBackend interface {
 	ReadIndex(ctx context.Context) (uint64, error)
 }
 
-// reviewer is a StateBackend that examines the result of each command.
-type reviewer interface {
-	// Review returns an error to refuse the command, or warnings.
-	Review(c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error)
-}
-
-// review applies the rules of the head to the result of a command.
-func review(b StateBackend, c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error) {
-	err = inventory.CheckGrowth(c, before, after)
-	if judge, ok := b.(reviewer); ok && err == nil {
-		return judge.Review(c, before, after)
-	}
-	return nil, err
-}
-
 type dryRunKey struct{}
 
-// preview returns an error if a command would exceed the capacity of the cluster, or fails the review. For a dry run, preview also
-// returns the result and the expected changes. Otherwise the leader decides about all other errors, because the local state may be old.
+// preview returns an error if a check refuses a command. For a dry run, preview also returns the result and the expected
+// changes. Otherwise the leader decides about all other errors, because the local state may be old.
 func preview(ctx context.Context, b Backend, c inventory.Command, dry bool) (r inventory.Result, out api.Written, err error) {
 	now := b.View()
 	r, changes, then, err := b.Preview(caller(ctx).Asker(), c)
@@ -100,43 +82,38 @@ func preview(ctx context.Context, b Backend, c inventory.Command, dry bool) (r i
 	if then == nil {
 		return r, out, nil
 	}
-	if by := caller(ctx); by.Role < api.RoleAdmin && erasure.EnablesNetboot(now, then) {
-		refusal := denied(by, api.RoleAdmin)
-		refusal.Text = "without localboot, a node would start its netboot entry. " + refusal.Text
-		return r, out, refusal
+	head := checksFor(ctx, b, caller(ctx))
+	faults, err := head.Run(checks.Fault, c, now, then)
+	if err != nil {
+		return r, out, err
 	}
-	warnings, err := review(b, c, now, then)
-	if err == nil && dry {
-		checks.Describe(&out, inventory.IntentOf(c), changes, then)
+	effects, err := head.Run(checks.Effect, c, now, then)
+	if err != nil {
+		return r, out, err
+	}
+	if dry {
+		mesh.Describe(&out, inventory.IntentOf(c), changes, then)
 		out.Changes = changesOf(ctx, now, then, changes, false)
-		out.Notice = strings.Join(append(checks.LostKeys(changes, then), warnings...), "\n") // for confirmations, and for clients that print no warnings of a dry run
-	}
-	if err == nil && !dry && len(changes) > 0 {
+		out.Notice = strings.Join(append(checks.LostKeys(changes, then), faults...), "\n") // for confirmations, and for clients that print no warnings of a dry run
+	} else if len(changes) > 0 {
 		out.Sync = unsynced(now, then)
 	}
-	out.Warnings = append(out.Warnings, warnings...)
-	announce(&out, addresses.Announce(now, then), dry)
-	announce(&out, addresses.WaitForHeads(now, then, func() []string { return absentHeads(ctx, b) }), dry)
-	announce(&out, targets.Warnings(c, now, then), dry)
-	announce(&out, maintenance.Warnings(c, now, then), dry)
-	announce(&out, lostFiles(now, then), dry)
-	announce(&out, hiddenFiles(now, then), dry)
-	announce(&out, erasure.Announce(now, then), dry)
-	return r, out, err
+	out.Warnings = append(out.Warnings, faults...)
+	announce(&out, effects, dry)
+	return r, out, nil
 }
 
-// absentHeads returns the heads that miss a change although they can serve nodes.
-func absentHeads(ctx context.Context, b StatusBackend) (names []string) {
-	heads, _ := b.Heads(ctx) // a missing warning must not stop the change
-	for _, h := range heads {
-		if h.State != "alive" && !h.Witness {
-			names = append(names, h.Name)
+// announce adds the effects of a change. Clients print no warnings of a dry run, so these become notices, too.
+func announce(w *api.Written, effects []string, dry bool) {
+	w.Warnings = append(w.Warnings, effects...)
+	if dry {
+		for _, text := range effects {
+			w.Notice = strings.TrimSpace(w.Notice + "\nafter this change, " + text)
 		}
 	}
-	return names
 }
 
-// commit applies a command within the capacity of the cluster. Propose is the last use of the command, so the memory of a large
+// commit applies a command that passes the checks. Propose is the last use of the command, so the memory of a large
 // document is free while the state machine applies its own copy.
 func commit(ctx context.Context, b Backend, c inventory.Command) (inventory.Result, api.Written, error) {
 	r, previewed, err := preview(ctx, b, c, false)
@@ -145,7 +122,7 @@ func commit(ctx context.Context, b Backend, c inventory.Command) (inventory.Resu
 	}
 	intent := inventory.IntentOf(c)
 	r, err = b.Propose(ctx, caller(ctx).Asker(), c)
-	out := checks.WrittenOf(b.View(), intent, r)
+	out := mesh.WrittenOf(b.View(), intent, r)
 	out.Warnings = append(out.Warnings, previewed.Warnings...)
 	out.Sync = previewed.Sync
 	return r, out, err
@@ -157,7 +134,10 @@ func (s *server) write(ctx context.Context, c inventory.Command) (*body[api.Writ
 	if err != nil {
 		return nil, err
 	}
-	notices := backend(ctx).Notices(c) // compares with the state before the change
+	notices, err := checksFor(ctx, backend(ctx), caller(ctx)).Run(checks.Hint, c, backend(ctx).View(), nil)
+	if err != nil {
+		return nil, err
+	}
 	dry, _ := ctx.Value(dryRunKey{}).(bool)
 	var added []string
 	if apply, ok := c.(inventory.Apply); ok && apply.Mode == inventory.ModeAdd {

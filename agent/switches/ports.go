@@ -31,23 +31,23 @@ func (s *Switches) NodePorts(ctx context.Context, name string) ([]api.NodePort, 
 }
 
 // PortNotices describes the ports that a command sets, if a port is wrong or has a different name.
-func (s *Switches) PortNotices(c inventory.Command) (notices []string) {
+func (s *Switches) PortNotices(c inventory.Command, before, _ *inventory.Inventory) (notices []string, err error) {
 	a, _ := c.(inventory.Apply)
-	inv, tables := s.mesh.View(), map[string]discovery.Table{}
+	tables := map[string]discovery.Table{}
 	for _, name := range a.Document.Nodes.Names() {
 		p := a.Document.Nodes[name]
 		if !p.Has("switch") && !p.Has("port") {
 			continue
 		}
 		var n inventory.Node
-		if old, ok := inv.Node(name); ok {
+		if old, ok := before.Node(name); ok {
 			n = *old
 		}
 		p.Into(&n.NodeSettings)
-		w, ok := inv.SwitchByID(n.Switch)
+		w, ok := before.SwitchByID(n.Switch)
 		if p.Has("switch") {
 			if ok = p.Value.Switch != nil; ok {
-				w, ok = inv.Switch(*p.Value.Switch)
+				w, ok = before.Switch(*p.Value.Switch)
 			}
 		}
 		if !ok || n.Port == nil {
@@ -63,7 +63,7 @@ func (s *Switches) PortNotices(c inventory.Command) (notices []string) {
 	if more := len(notices) - maxPortNotices; more > 0 {
 		notices = append(notices[:maxPortNotices], "`luna switch show` describes "+plural.Count(more, "further port", "further ports"))
 	}
-	return notices
+	return notices, nil
 }
 
 // recent returns the tables of the last request if they have the switch. So commands do not use up the extra reads that

@@ -7,23 +7,25 @@ import (
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
-// WaitForHeads returns a warning about the changed nodes whose boot address a head with an old state could still give to another
+// WaitForHeads returns a check for the changed nodes whose boot address a head with an old state could still give to another
 // machine. They wait until that head is back. absent lists the heads that are down, and is called only if there are such nodes.
-func WaitForHeads(before, after *inventory.Inventory, absent func() []string) []string {
-	var nodes []string
-	for _, n := range inventory.ChangedNodes(before, after) {
-		if hasRetiredAddress(after, n) {
-			nodes = append(nodes, n.Name)
+func WaitForHeads(absent func() []string) func(c inventory.Command, before, after *inventory.Inventory) ([]string, error) {
+	return func(_ inventory.Command, before, after *inventory.Inventory) ([]string, error) {
+		var nodes []string
+		for _, n := range inventory.ChangedNodes(before, after) {
+			if hasRetiredAddress(after, n) {
+				nodes = append(nodes, n.Name)
+			}
 		}
+		if nodes == nil {
+			return nil, nil
+		}
+		heads := absent()
+		if heads == nil {
+			return nil, nil
+		}
+		return []string{describeWait(after, nodes, "down ("+hostlist.Compress(heads)+")")}, nil
 	}
-	if nodes == nil {
-		return nil
-	}
-	heads := absent()
-	if heads == nil {
-		return nil
-	}
-	return []string{describeWait(after, nodes, "down ("+hostlist.Compress(heads)+")")}
 }
 
 // describeWait says why nodes wait for a head, and what ends the wait. absence continues "a head that is".

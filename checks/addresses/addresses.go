@@ -60,7 +60,7 @@ func withoutLocalBoot(restarts erasure.Restarts, n inventory.Node) string {
 }
 
 // Announce returns the warnings of a command: about new reservations, and about machines that have the address of another machine.
-func Announce(before, after *inventory.Inventory) []string {
+func Announce(_ inventory.Command, before, after *inventory.Inventory) ([]string, error) {
 	var added []*inventory.UsedAddress
 	if before.ReservedRevision() != after.ReservedRevision() {
 		for u := range after.ReservedAddresses() {
@@ -71,7 +71,7 @@ func Announce(before, after *inventory.Inventory) []string {
 	}
 	changed := inventory.ChangedNodes(before, after)
 	replaced := withNewMAC(before, changed)
-	return slices.Concat(describe(after, added), replacedMachines(after, replaced), leftBMCs(after, replaced), removedCards(before, after, changed))
+	return slices.Concat(describe(after, added), replacedMachines(after, replaced), leftBMCs(after, replaced), removedCards(before, after, changed)), nil
 }
 
 func isDeleted(inv *inventory.Inventory, u *inventory.UsedAddress) bool {

@@ -4,6 +4,11 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
+// Warnings is the check of a command. Only the two states count, so no type of command can escape it.
+func Warnings(_ inventory.Command, before, after *inventory.Inventory) ([]string, error) {
+	return Announce(before, after), nil
+}
+
 // Announce returns a warning for each difference in what the next boot of a node erases, for each order that a change ends, and for each
 // installation that the change concerns. A new order describes itself: see [Describe].
 func Announce(before, after *inventory.Inventory) []string {

@@ -71,7 +71,7 @@ var negations = []string{"no", "false", "off", "none", "0"}
 
 // Warnings names the nodes whose maintenance a command begins or ends, unless the command does what its words say. An older export
 // still has the reasons of its time.
-func Warnings(c inventory.Command, before, after *inventory.Inventory) (warnings []string) {
+func Warnings(c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error) {
 	apply, isApply := c.(inventory.Apply)
 	isExplicit := isApply && apply.Mode == inventory.ModeChange
 	begun, ended := Reasons{}, Reasons{}
@@ -92,5 +92,5 @@ func Warnings(c inventory.Command, before, after *inventory.Inventory) (warnings
 	if len(ended) > 0 {
 		warnings = append(warnings, "the maintenance of "+ended.String()+" is over, so commands for whole groups apply again")
 	}
-	return warnings
+	return warnings, nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Warnings returns the warnings about a command that gives nodes a failed, rolled-back or unpromoted version.
-func Warnings(c inventory.Command, before, after *inventory.Inventory) []string {
+func Warnings(c inventory.Command, before, after *inventory.Inventory) ([]string, error) {
 	promotion, isPromotion := c.(inventory.PromoteVersion)
 	ch := change{before: before, after: after, subjects: map[string]*subjects{}, promotes: isPromotion && promotion.Withdrawn == nil}
 	if before.Revision("osimage") != after.Revision("osimage") || before.Revision("group") != after.Revision("group") {
@@ -29,7 +29,7 @@ func Warnings(c inventory.Command, before, after *inventory.Inventory) []string 
 	for _, text := range slices.Sorted(maps.Keys(ch.subjects)) {
 		warnings = append(warnings, ch.subjects[text].String()+" "+text)
 	}
-	return warnings
+	return warnings, nil
 }
 
 // change compares the target versions before and after a command.

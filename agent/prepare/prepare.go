@@ -1,6 +1,6 @@
-// Package checks examines commands on the receiving head, before Raft gets the commands. The checks need data
-// of the local machine: directories, kernels and users. Package settings has the rules about stored settings.
-package checks
+// Package prepare completes a command from the local machine: the kernel in an image directory, the host name, and the full
+// IDs of versions. It refuses directories and users that the machine lacks. Package checks then examines the result of the command.
+package prepare
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/image/imagecheck"
 	"github.com/clustervision/luna/image/initrd"
@@ -19,22 +18,22 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Checker examines commands.
-type Checker struct {
+// Preparer completes commands.
+type Preparer struct {
 	dataDir string
 	machine *fsm.Machine
 	reading chan struct{} // full while MissingKernels reads trees
 }
 
-// New returns a Checker. Images must not contain the data directory.
-func New(dataDir string, machine *fsm.Machine) *Checker {
-	return &Checker{dataDir, machine, make(chan struct{}, 1)}
+// New returns a Preparer. Images must not contain the data directory.
+func New(dataDir string, machine *fsm.Machine) *Preparer {
+	return &Preparer{dataDir, machine, make(chan struct{}, 1)}
 }
 
 // Prepare completes a command, and refuses a command with invalid local paths or names. A document of a whole site
 // (luna apply) can name trees, users and directories of other heads: the local head checks them only for a command
 // that adds or changes single objects.
-func (k *Checker) Prepare(_ context.Context, c inventory.Command) (inventory.Command, error) {
+func (k *Preparer) Prepare(_ context.Context, c inventory.Command) (inventory.Command, error) {
 	if err := c.Validate(); err != nil {
 		return c, err
 	}
@@ -75,13 +74,8 @@ func (k *Checker) Prepare(_ context.Context, c inventory.Command) (inventory.Com
 	return a, nil
 }
 
-// Review returns an error if a command adds a setting that cannot work, and warnings about its other new faults.
-func (*Checker) Review(c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error) {
-	return settings.Review(c, before, after)
-}
-
 // osimage checks the tree of an osimage, and completes a new osimage.
-func (k *Checker) osimage(name string, p inventory.Patch[inventory.OSImageSettings], mode inventory.Mode) (inventory.Patch[inventory.OSImageSettings], error) {
+func (k *Preparer) osimage(name string, p inventory.Patch[inventory.OSImageSettings], mode inventory.Mode) (inventory.Patch[inventory.OSImageSettings], error) {
 	if mode == inventory.ModeAdd && p.Has("path") {
 		kernel, err := Kernel(name, p.Value.Path, p.Value.KernVer)
 		if err != nil {
@@ -179,7 +173,7 @@ func versions(kernels []initrd.Kernel) []string {
 }
 
 // Kernels returns the kernel versions in the osimage's tree on the local head, the newest first.
-func (k *Checker) Kernels(osimage string) ([]string, error) {
+func (k *Preparer) Kernels(osimage string) ([]string, error) {
 	o, ok := k.machine.View().OSImage(osimage)
 	if !ok {
 		return nil, inventory.NotFound("osimage", osimage)

@@ -8,7 +8,8 @@ import (
 	"github.com/clustervision/luna/plan/authkeys"
 )
 
-// LostKeys names each SSH key that changes take from an account, or give other options.
+// LostKeys names each SSH key that changes take from an account, or give other options. It reads the recorded changes, so it
+// also describes a command that the leader has applied to a newer state.
 func LostKeys(changes []inventory.Change, now *inventory.Inventory) (texts []string) {
 	for _, c := range changes {
 		if c.Object != "account" || c.Before == nil {

@@ -1,4 +1,4 @@
-package checks
+package prepare
 
 import "github.com/clustervision/luna/inventory"
 

@@ -1,4 +1,4 @@
-package server
+package checks
 
 import (
 	"fmt"
@@ -13,14 +13,14 @@ import (
 
 // lostFiles names the files that nodes lose with their group or a tag, the variables that they lose, and the templates that no longer
 // list them.
-func lostFiles(before, after *inventory.Inventory) []string {
+func lostFiles(_ inventory.Command, before, after *inventory.Inventory) ([]string, error) {
 	if before.Count("file") == 0 {
-		return nil
+		return nil, nil
 	}
 	moved := templates.Moved(before, after)
 	variables := aboutNodes(lostVariables(before, after), "will lose")
 	if len(moved) == 0 {
-		return variables
+		return variables, nil
 	}
 	losers := map[string][]string{}
 	for _, n := range moved {
@@ -33,7 +33,7 @@ func lostFiles(before, after *inventory.Inventory) []string {
 			losers[text] = append(losers[text], n.Name)
 		}
 	}
-	return slices.Concat(aboutNodes(losers, "will lose"), variables, aboutNodes(unlisted(before, after, moved), "will be missing from"))
+	return slices.Concat(aboutNodes(losers, "will lose"), variables, aboutNodes(unlisted(before, after, moved), "will be missing from")), nil
 }
 
 // lostVariables returns the nodes that lose a variable which a template names, by the variable and the templates.
@@ -59,9 +59,9 @@ func lostVariables(before, after *inventory.Inventory) map[string][]string {
 }
 
 // hiddenFiles names the new and changed files that no node gets, because each node in their scope has a more specific one.
-func hiddenFiles(before, after *inventory.Inventory) (texts []string) {
+func hiddenFiles(_ inventory.Command, before, after *inventory.Inventory) (texts []string, err error) {
 	if before.Revision("file") == after.Revision("file") {
-		return nil
+		return nil, nil
 	}
 	members := templates.NodesByScope(after)
 	for f := range after.Files() {
@@ -74,7 +74,7 @@ func hiddenFiles(before, after *inventory.Inventory) (texts []string) {
 			texts = append(texts, fmt.Sprintf("no node gets file '%s', because each has a more specific one at this path: see `luna file list --node %s`", f.Name, nodes[0].Name))
 		}
 	}
-	return texts
+	return texts, nil
 }
 
 // unlisted returns the nodes that leave a selection in a template without entering another one, by the place of the selection.
@@ -130,8 +130,9 @@ func aboutNodes(nodes map[string][]string, verb string) (sentences []string) {
 }
 
 func shortHostlist(names []string) string {
+	const longest = 200
 	slices.SortFunc(names, hostlist.Natural)
-	if list := hostlist.Compress(names); len(list) <= maxSelection {
+	if list := hostlist.Compress(names); len(list) <= longest {
 		return list
 	}
 	return fmt.Sprintf("%s and %d more nodes", names[0], len(names)-1)

@@ -1,14 +1,15 @@
-package checks
+package mesh
 
 import (
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/checks"
 	"github.com/clustervision/luna/inventory"
 )
 
 // Describe sets Summary, Undoable and Warnings from the changes of a command. now is the state after the changes.
 func Describe(w *api.Written, intent inventory.Intent, changes []inventory.Change, now *inventory.Inventory) {
 	w.Summary, w.Undoable, w.Warnings = inventory.Summary(changes, now), inventory.Undoable(changes), intent.Losses(changes, now)
-	w.Warnings = append(w.Warnings, LostKeys(changes, now)...)
+	w.Warnings = append(w.Warnings, checks.LostKeys(changes, now)...)
 }
 
 // WrittenOf returns the answer to an applied command.

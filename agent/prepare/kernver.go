@@ -1,4 +1,4 @@
-package checks
+package prepare
 
 import (
 	"cmp"
@@ -15,12 +15,12 @@ import (
 // treeTimeout limits the time for which the status waits for trees, which can be on a file server that does not answer.
 const treeTimeout = time.Second
 
-// Notices returns a warning for each new kernver that is missing in the local tree of its osimage.
-func (k *Checker) Notices(c inventory.Command) (all []string) {
+// KernelNotices returns a warning for each new kernver that is missing in the local tree of its osimage.
+func KernelNotices(c inventory.Command, before, _ *inventory.Inventory) (all []string, err error) {
 	a, _ := c.(inventory.Apply)
 	for _, name := range a.Document.OSImages.Names() {
 		var old inventory.OSImageSettings
-		if o, ok := k.machine.View().OSImage(name); ok {
+		if o, ok := before.OSImage(name); ok {
 			old = o.OSImageSettings
 		}
 		given := a.Document.OSImages[name].Value
@@ -28,11 +28,11 @@ func (k *Checker) Notices(c inventory.Command) (all []string) {
 			all = append(all, missingKernel(name, cmp.Or(given.Path, old.Path), given.KernVer)...)
 		}
 	}
-	return all
+	return all, nil
 }
 
-// MissingKernels returns the warnings of Notices for all stored osimages.
-func (k *Checker) MissingKernels(ctx context.Context) []string {
+// MissingKernels returns the warnings of KernelNotices for all stored osimages.
+func (k *Preparer) MissingKernels(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, treeTimeout)
 	defer cancel()
 	select {

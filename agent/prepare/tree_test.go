@@ -1,4 +1,4 @@
-package checks
+package prepare
 
 import (
 	"errors"
@@ -25,10 +25,10 @@ func TestTreeIsNotOfTheHead(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	checker := New(data, nil)
+	preparer := New(data, nil)
 	check := func(tree string, refused bool) {
 		t.Helper()
-		if err := checker.Tree("compute", tree); errors.Is(err, inventory.ErrRefused) != refused || err != nil != refused {
+		if err := preparer.Tree("compute", tree); errors.Is(err, inventory.ErrRefused) != refused || err != nil != refused {
 			t.Errorf("%s: %v", tree, err)
 		}
 	}

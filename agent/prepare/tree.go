@@ -1,4 +1,4 @@
-package checks
+package prepare
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 
 // Tree refuses a directory as the tree of an osimage if the directory contains or is part of the local head's
 // own system, such as the keys of the head. Users with the right to change osimages can name any directory.
-func (k *Checker) Tree(osimage, tree string) error {
+func (k *Preparer) Tree(osimage, tree string) error {
 	real := resolve(tree)
 	refuse := func(format string, args ...any) error {
 		return inventory.Errorf(inventory.KindRefused, "osimage", osimage, format, args...)
