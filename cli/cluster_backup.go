@@ -54,6 +54,9 @@ can make a backup. luna cluster restore restores the backup.`,
 			if len(secret.raw) > maxPassphrase {
 				return input.BadFile("the passphrase in the first line of %s is too long: at most %d bytes are possible", passphraseFile, maxPassphrase)
 			}
+			if err := secret.checkEncoding(); err != nil {
+				return err
+			}
 			if secret.isCut {
 				s.warn("only the first line of %s is the passphrase, and protects the backup: check that this line is secret", passphraseFile)
 			}
@@ -238,6 +241,9 @@ func readBackup(s *session, file, passphraseFile string) ([]byte, error) {
 	plain, err := age.Decrypt(limited, identities...)
 	limited.N = math.MaxInt64
 	if _, wrong := errors.AsType[*age.NoIdentityMatchError](err); wrong {
+		if err := secret.checkEncoding(); err != nil { // not earlier, because old releases have encrypted with such bytes
+			return nil, err
+		}
 		return nil, inventory.Errorf(inventory.KindDenied, "cluster", "general", "the passphrase is not that of the backup")
 	}
 	var b []byte

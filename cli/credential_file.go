@@ -35,9 +35,12 @@ func (c *credentials) read(file string) error {
 	if err != nil {
 		return err
 	}
+	if b, err = textfile.Read("the file", b); err != nil {
+		return err
+	}
 	var cas []*x509.Certificate
 	var chain, key []byte
-	for block, rest := pem.Decode(textfile.Decode(b)); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {
 			key = append(key, pem.EncodeToMemory(block)...)
 			continue

@@ -116,7 +116,10 @@ func runEditor(ctx context.Context, s *session, old, name string) (string, error
 	if string(b) == offered {
 		return old, nil
 	}
-	return input.TrimEnd(string(textfile.Decode(b))), nil
+	if b, err = textfile.Read("the edited text", b); err != nil {
+		return "", input.BadFile("%v", err)
+	}
+	return input.TrimEnd(string(b)), nil
 }
 
 // editBytes opens a file with the content in $EDITOR, which may contain arguments. Some editors replace the file, so

@@ -88,7 +88,10 @@ func storeContent(ctx context.Context, s *session, f api.File, edited []byte) er
 		return refusef("file", f.Name, "file '%s' was changed during the edit, and nothing was changed now: edit the file again", f.Name)
 	}
 	source := local.File{Path: f.Path, Source: "the new content", Content: edited}
-	content, warning := source.Field(f.Template)
+	content, warning, err := source.Field(f.Template)
+	if err != nil {
+		return err
+	}
 	if warning != "" {
 		s.warn("%s", warning)
 	}

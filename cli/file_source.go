@@ -34,7 +34,10 @@ func (w *fileChange) read(ctx context.Context, s *session, scope, target string)
 	for _, f := range source.Files {
 		name := inventory.FileName(scope, f.Path)
 		old, exists := known[name]
-		files[name] = w.fieldsOf(s, f, old.Template && !source.IsDir, exists && old.Link == nil)
+		files[name], err = w.fieldsOf(s, f, old.Template && !source.IsDir, exists && old.Link == nil)
+		if err != nil {
+			return nil, "", err
+		}
 		if exists && old.Link == nil {
 			w.compareAccess(s, f, old)
 		}
@@ -90,7 +93,7 @@ func (w *fileChange) compareAccess(s *session, f local.File, old api.File) {
 }
 
 // fieldsOf returns the fields for a source. The options of the command have priority.
-func (w *fileChange) fieldsOf(s *session, f local.File, wasTemplate, exists bool) map[string]any {
+func (w *fileChange) fieldsOf(s *session, f local.File, wasTemplate, exists bool) (map[string]any, error) {
 	fields := map[string]any{"link": f.Link, "template": f.Template || wasTemplate}
 	if !exists && f.Owner != "" {
 		fields["owner"] = f.Owner
@@ -108,7 +111,7 @@ func (w *fileChange) fieldsOf(s *session, f local.File, wasTemplate, exists bool
 	maps.Copy(fields, w.ch.fields)
 	if f.Link != "" {
 		fields["content"], fields["template"], fields["secret"] = "", false, false
-		return fields
+		return fields, nil
 	}
 	if _, decided := fields["secret"]; !decided && !exists && f.IsPrivate() {
 		mode := inventory.FileSettings{Mode: new(fmt.Sprint(fields["mode"]))}
@@ -116,9 +119,9 @@ func (w *fileChange) fieldsOf(s *session, f local.File, wasTemplate, exists bool
 			notices(s, []string{fmt.Sprintf("%s is a secret file with mode %s, because not all users can read %s", f.Path, fields["mode"], f.Source)})
 		}
 	}
-	content, warning := f.Field(fields["template"] == true)
+	content, warning, err := f.Field(fields["template"] == true)
 	if fields["content"] = content; warning != "" {
 		s.warn("%s", warning)
 	}
-	return fields
+	return fields, err
 }

@@ -41,6 +41,9 @@ has the newest inventory. The command waits for one minute, or for the time in
 				if len(raw) > maxCredential {
 					return input.BadFile("the token on stdin is longer than %d MB: give the line that luna head invite prints", maxCredential>>20)
 				}
+				if _, err := textfile.Read("the token on stdin", []byte(line)); err != nil {
+					return input.BadFile("%v", err)
+				}
 				token = line
 			}
 			if token = strings.TrimSpace(token); token == "" {

@@ -121,7 +121,10 @@ func readRegistryPassword(s *session, user string) (string, error) {
 	} else {
 		text, err = bounded.ReadAll(s.cmd.InOrStdin(), limit)
 	}
-	password := strings.TrimRight(string(textfile.Decode(text)), "\r\n")
+	if err == nil {
+		text, err = textfile.Read("the password", text)
+	}
+	password := strings.TrimRight(string(text), "\r\n")
 	if err == nil && password == "" || errors.Is(err, bounded.ErrTooLong) {
 		err = usagef("--username needs a password of at most 64 KiB on stdin")
 	}

@@ -10,6 +10,7 @@ import (
 	"filippo.io/age"
 	"golang.org/x/text/encoding/unicode"
 
+	"github.com/clustervision/luna/cli/input"
 	"github.com/clustervision/luna/internal/textfile"
 )
 
@@ -18,6 +19,7 @@ const maxPassphrase = 4096
 
 // passphrase is the first line of a file.
 type passphrase struct {
+	file string
 	text string
 	raw  string // with the marks and the encoding of the editor; incomplete above maxPassphrase
 	// isCut means that the file has text in further lines.
@@ -44,7 +46,7 @@ func readPassphrase(s *session, file string) (p passphrase, err error) {
 	if err != nil {
 		return p, fmt.Errorf("read the passphrase: %w", err)
 	}
-	p.raw = strings.TrimRight(p.raw, "\r")
+	p.file, p.raw = file, strings.TrimRight(p.raw, "\r")
 	if p.text == "" {
 		return p, refusef("cluster", "general", "there is no passphrase in the first line of %s", file)
 	}
@@ -56,6 +58,15 @@ func hasSeveralLines(f *os.File) bool {
 	start := make([]byte, maxPassphrase)
 	n, _ := f.ReadAt(start, 0) // a pipe gives nothing
 	return bytes.Contains(bytes.TrimSpace(textfile.Decode(start[:n])), []byte("\n"))
+}
+
+// checkEncoding refuses UTF-32, and UTF-16 without a mark. Random bytes are a valid passphrase, but have few zeros.
+func (p passphrase) checkEncoding() error {
+	if strings.Count(p.text, "\x00") <= len(p.text)/3 {
+		return nil
+	}
+	_, err := textfile.Read(p.file, []byte(p.text))
+	return input.BadFile("%v", err)
 }
 
 // oddity describes a part of the passphrase that a person would miss on the screen, or returns "".

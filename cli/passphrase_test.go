@@ -49,6 +49,14 @@ func TestPassphrasesOfEditors(t *testing.T) {
 	}
 }
 
+func TestEncodingOfPassphrase(t *testing.T) {
+	for text, isRefused := range map[string]bool{"": false, "word": false, "\x9c\x00\xf1\x17\xe4\x80": false, "a\x00b\x00": true} {
+		if err := (passphrase{file: "f", text: text}).checkEncoding(); (err != nil) != isRefused {
+			t.Errorf("%q: got %v", text, err)
+		}
+	}
+}
+
 func TestPassphraseWithFurtherLines(t *testing.T) {
 	for text, want := range map[string]bool{"secret\r\n\r\n": false, "-----BEGIN KEY-----\nsecret\n": true} {
 		file := filepath.Join(t.TempDir(), "passphrase")

@@ -177,8 +177,8 @@ func (o *TableOptions) columnsOf(s *sheet) ([]column, error) {
 	}
 	columns, group := make([]column, count), ""
 	for i := range columns {
-		columns[i] = o.meaning(western(s.header.cell(i)))
-		if group = cmp.Or(western(s.above.cell(i)), group); columns[i].key == "name" {
+		columns[i] = o.meaning(s.header.cell(i))
+		if group = cmp.Or(s.above.cell(i), group); columns[i].key == "name" {
 			group = "" // the title of the sheet, or of the columns before
 		}
 		if group != "" && columns[i].rank != chosen {

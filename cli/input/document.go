@@ -12,7 +12,6 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/released"
-	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -41,9 +40,9 @@ func NewDocument(name string, document json.RawMessage, lines map[string]int) *D
 
 // ParseDocument reads a document in YAML or JSON. name is the name of the file for messages.
 func ParseDocument(name string, file []byte) (*Document, error) {
-	text := textfile.UnixLines(textfile.Decode(file))
-	if err := textfile.Check(name, text); err != nil {
-		return nil, BadFile("%v", err)
+	text, err := Text(name, file)
+	if err != nil {
+		return nil, err
 	}
 	if json.Valid(text) {
 		return parseJSONDocument(name, text)

@@ -68,6 +68,15 @@ func badLine(name string, line int, format string, args ...any) error {
 	return lineError{BadFile("%s:%d: %s", name, line, fmt.Sprintf(format, args...)), line}
 }
 
+// Text returns the content of a file in UTF-8, with the line ends of Unix. See [textfile.Read].
+func Text(name string, file []byte) ([]byte, error) {
+	text, err := textfile.Read(name, file)
+	if err != nil {
+		return nil, BadFile("%v", err)
+	}
+	return textfile.UnixLines(text), nil
+}
+
 // TrimEnd removes the newlines at the end of a text. After a carriage return one newline stays:
 // otherwise the carriage return would be a part of the last command of a script.
 func TrimEnd(text string) string {
@@ -80,16 +89,16 @@ func TrimEnd(text string) string {
 
 // ReadLimited returns a text of at most inventory.MaxScript bytes, such as a script. The name of the source is for errors.
 func ReadLimited(r io.Reader, source string) (string, error) {
-	const widest = 4*inventory.MaxScript + 4 // in UTF-32
+	const widest = 2*inventory.MaxScript + 2 // in UTF-16
 	b, err := io.ReadAll(io.LimitReader(r, widest+1))
 	if err != nil {
 		return "", BadFile("read %s: %v", source, err)
 	}
-	text := textfile.Decode(b)
+	text, err := textfile.Read(source, b)
 	if len(b) > widest || len(text) > inventory.MaxScript {
 		return "", BadFile("%s is longer than %d bytes", source, inventory.MaxScript)
 	}
-	if err := textfile.Check(source, text); err != nil {
+	if err != nil {
 		return "", BadFile("%v", err)
 	}
 	return TrimEnd(string(text)), nil

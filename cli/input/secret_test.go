@@ -31,7 +31,7 @@ func TestPasswordsInCSV(t *testing.T) {
 		"1E+05": "!a number", "1.00E-05": "!a number", "1234567890123450000": "!converted", "12.5": "!converted", "1-Mar": "!converted",
 		"01/02/2024": "!converted", "12:30:00": "!converted", "TRUE": "!converted", "#NAME?": "!error of the spreadsheet", "#WERT!": "!converted",
 		"'0123": "!converted", "Kq7 ": "!blank", " Kq7": "!blank", `" Kq7"`: "!blank", "Kq7\u00a0": "!blank", "\u00a0Kq7": "!blank",
-		"Kq7\u200b": "!blank", "Kq7\xe4": "!not in UTF-8",
+		"Kq7\u200b": "!blank", "Kq7\xe4": "!not UTF-8 text: line 2",
 	} {
 		wantLogin(t, cell, "name,BMC Password\r\nn1,"+cell+"\r\n", want)
 	}

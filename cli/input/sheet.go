@@ -15,7 +15,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -145,7 +144,7 @@ func noHeader(file string, rows []row) error {
 			"luna apply reads the YAML of Luna, and a table needs a column 'name'")
 	}
 	return r.errorAt(file, 0, "no column is called 'name' or 'hostname' in '%.80s': add a line with the names of the columns, or give --column 'TITLE=name'",
-		strings.ToValidUTF8(strings.Join(r.cells, ", "), "?"))
+		strings.Join(r.cells, ", "))
 }
 
 var yamlKey = regexp.MustCompile(`^[a-z][\w ]*: |:$`)
@@ -155,7 +154,10 @@ var separatorLine = regexp.MustCompile(`^"?sep=([,;\t|])"?[,;\t]*\n`)
 
 // csvSheet finds the delimiter and the header of a table in a text file. The best header determines the delimiter.
 func (o *TableOptions) csvSheet(file string, content []byte) (*sheet, error) {
-	text := textfile.UnixLines(textfile.Decode(content))
+	text, err := Text(file, content)
+	if err != nil {
+		return nil, BadFile("%v, which Excel calls CSV UTF-8, or as xlsx", err)
+	}
 	if separators(text) > maxAtOnce {
 		return nil, BadFile("%s has more than %d values", file, maxAtOnce)
 	}
@@ -186,9 +188,6 @@ func (o *TableOptions) csvSheet(file string, content []byte) (*sheet, error) {
 		if found != nil {
 			return found, nil
 		}
-	}
-	if bytes.IndexByte(text, 0) >= 0 {
-		return nil, BadFile("%s is neither a text nor a workbook: save the table as CSV or xlsx", file)
 	}
 	return nil, noHeader(file, widest)
 }

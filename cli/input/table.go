@@ -16,7 +16,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/clustervision/luna/internal/plural"
@@ -99,12 +98,11 @@ type tableReader struct {
 	tagsOf   func() (map[string][]string, error)
 	fields   []string // the keys that are no interfaces
 
-	unread    map[int]*unreadColumn
-	filled    map[int]bool // the skipped columns with values
-	skipped   []string     // the numbers of the skipped lines with values
-	bare      []string     // the nodes whose rows have only a name
-	numeric   []int        // the lines whose passwords are numbers
-	converted int          // the first line with a value that is not in UTF-8
+	unread  map[int]*unreadColumn
+	filled  map[int]bool // the skipped columns with values
+	skipped []string     // the numbers of the skipped lines with values
+	bare    []string     // the nodes whose rows have only a name
+	numeric []int        // the lines whose passwords are numbers
 }
 
 func (t *tableReader) notes() (notes []string) {
@@ -116,9 +114,6 @@ func (t *tableReader) notes() (notes []string) {
 	}
 	if len(t.numeric) > 0 {
 		notes = append(notes, t.numericNote())
-	}
-	if t.converted > 0 {
-		notes = append(notes, fmt.Sprintf("line %d is not in UTF-8, and is read as Windows-1252. If the letters are wrong, save the table as xlsx or as CSV UTF-8", t.converted))
 	}
 	return notes
 }
@@ -234,9 +229,6 @@ func (t *tableReader) readRow(r row) (name string, n inventory.Patch[inventory.N
 			continue
 		}
 		c := t.columns[i]
-		if !utf8.ValidString(v) {
-			t.converted = cmp.Or(t.converted, r.line)
-		}
 		v, err = cellValue(c.key, v)
 		if c.key == rackColumn && err != nil { // an unreadable rack is no reason to refuse a delivery
 			continue
@@ -283,10 +275,6 @@ func cellValue(key, cell string) (string, error) {
 	if cell == uncomputed {
 		return "", errors.New("the formula has no stored result: open the workbook in a spreadsheet, and save it")
 	}
-	if !isWestern(cell) {
-		return "", errors.New("the text is not in UTF-8: save the table as xlsx or as CSV UTF-8")
-	}
-	cell = western(cell)
 	if m := forcedText.FindStringSubmatch(cell); m != nil {
 		cell = strings.ReplaceAll(m[1], `""`, `"`)
 	}
@@ -319,33 +307,6 @@ func cellValue(key, cell string) (string, error) {
 }
 
 func isControl(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) }
-
-// isWestern reports whether a text is in UTF-8, or probably in Windows-1252, in which Excel saves CSV in America and Western Europe.
-// Such text has few accented letters in a row, unlike Cyrillic or Asian text.
-func isWestern(text string) bool {
-	if utf8.ValidString(text) {
-		return true
-	}
-	run := 0
-	for i := range len(text) {
-		if run++; text[i] < utf8.RuneSelf {
-			run = 0
-		}
-		if run > 2 {
-			return false
-		}
-	}
-	return true
-}
-
-// western converts a text from Windows-1252, unless the text is in UTF-8.
-func western(text string) string {
-	if utf8.ValidString(text) {
-		return text
-	}
-	converted, _ := charmap.Windows1252.NewDecoder().String(text) // every byte has a character
-	return converted
-}
 
 // setField sets the field or interface of a column.
 func (t *tableReader) setField(n *inventory.Patch[inventory.NodeSpec], key, text string) error {

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/clustervision/luna/inventory/hostlist"
 )
@@ -66,8 +65,6 @@ func (t *tableReader) checkPassword(r row, i int) error {
 		return errors.New("a spreadsheet seems to have converted the password: " + retype + `. If the password is right, write ="PASSWORD"`)
 	case cell != r.cells[i] || isIndented:
 		return errors.New(`the password begins or ends with a blank or an invisible character: remove it. If a blank belongs to the password, write ="PASSWORD "`)
-	case !utf8.ValidString(cell):
-		return errors.New("the password is not in UTF-8, so its letters are uncertain: save the table as xlsx or as CSV UTF-8")
 	case isCSV && plainNumber.MatchString(cell):
 		t.numeric = append(t.numeric, r.line)
 	}

@@ -121,8 +121,6 @@ func TestWaysToSaveATable(t *testing.T) {
 		"forced text":            {"name,mac\nn1,=\"0C42A1000001\"\n", withMAC},
 		"quote within a cell":    {"name\tcomment\tmac\nn1\t19\" rack\tM1\n", "n1 comment=19\" rack mac=" + mac1},
 		"invisible characters":   {"name\u00a0,mac,tags\n\u200bn1,\u00a0M1,a\u00a0b\n", withMAC + " tags=[a b]"},
-		"Windows-1252":           {"name;comment\nn1;gr\xf6\xdfer\n", "n1 comment=größer"},
-		"other skipped encoding": {"\xd1\xef\xe8\xf1\xee\xea\nname,mac,x\nn1,M1,\xd1\xef\xe8\xf1\n", withMAC},
 		"ports like dates":       {"name,port\nn1,1/1/20\nn2,1.10\n", "n1 port=1/1/20 | n2 port=1.10"},
 	} {
 		if got, _, err := readNodes(t, macs.Replace(tc.file), TableOptions{}); got != tc.want {
@@ -154,10 +152,11 @@ func TestAmbiguousTables(t *testing.T) {
 		"date":                 {"name,port\nn1,01-Jan\n", "f:2:4: column 'port': '01-Jan' is a date", nil},
 		"number":               {"name,MAC Address\nn1,5.254E+11\n", "f:2:4: column 'MAC Address': Invalid MAC address '5.254E+11': the spreadsheet", nil},
 		"formula":              {"name,port\nn1,#REF!\n", "f:2:4: column 'port': '#REF!' is an error of the spreadsheet", nil},
-		"other encoding":       {"name,comment\nn1,\xd1\xef\xe8\xf1\n", "f:2:4: column 'comment': the text is not in UTF-8", nil},
+		"other encoding":       {"name,comment\nn1,\xd1\xef\xe8\xf1\n", "f is not UTF-8 text: line 2 has another encoding", nil},
+		"Windows-1252":         {"name;comment\rn1;\rn2;gr\xf6\xdfer\r", "line 3 has another encoding. Save the file as UTF-8, which Excel calls CSV UTF-8, or as xlsx", nil},
 		"xls":                  {compoundMagic + "rest", "the old format xls", nil},
 		"cut workbook":         {sample(t, "delivery.xlsx")[:3000], "f cannot be read as xlsx", nil},
-		"binary":               {"\x7fELF\x00\x00\x01", "f is neither a text nor a workbook", nil},
+		"binary":               {"\x7fELF\x00\x00\x01", "f is not UTF-8 text: line 1", nil},
 	} {
 		file := macs.Replace(tc.file)
 		if got, _, err := readNodes(t, file, TableOptions{}); err == nil || !strings.Contains(err.Error(), tc.refusal) {

@@ -165,13 +165,16 @@ func (s Source) CheckWarewulf(asTemplate bool) error {
 
 // Field returns the field content for a file. A template is text, and gets the encoding and the line ends of Linux. Each
 // other file keeps its bytes, and the warning names marks of Windows.
-func (f File) Field(template bool) (content, warning string) {
-	plain := textfile.Plain(string(f.Content))
+func (f File) Field(template bool) (content, warning string, err error) {
+	text, err := textfile.Read(f.Source, f.Content)
+	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
 	switch {
+	case template && err != nil:
+		return "", "", input.BadFile("%v", err)
 	case template:
-		return inventory.FileContent([]byte(plain)), ""
-	case !bytes.Equal([]byte(plain), f.Content) && !strings.ContainsRune(plain, 0) && textfile.Check("", []byte(plain)) == nil:
+		return inventory.FileContent(text), "", nil
+	case err == nil && !bytes.Equal(text, f.Content):
 		warning = fmt.Sprintf("%s has the line ends or the encoding of another operating system, and nodes get the same bytes: dos2unix converts the file", f.Source)
 	}
-	return inventory.FileContent(f.Content), warning
+	return inventory.FileContent(f.Content), warning, nil
 }

@@ -143,5 +143,5 @@ func readKeyFile(name string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", name, err)
 	}
-	return textfile.Plain(string(b)), nil
+	return strings.ReplaceAll(string(textfile.Decode(b)), "\r\n", "\n"), nil
 }

@@ -99,12 +99,15 @@ var fileWithNodes = map[string]string{
 
 // Read converts a file that Recognize has accepted. The name of the file is for messages.
 func Read(file string, content []byte, o Options) (Result, error) {
-	text := textfile.UnixLines(textfile.Decode(content))
+	text, err := input.Text(file, content)
+	if err != nil {
+		return Result{}, err
+	}
+	if o.ServerConf, err = input.Text("warewulf.conf", o.ServerConf); err != nil {
+		return Result{}, err
+	}
 	if len(text) > maxBytes || bytes.Count(text, []byte("\n"))+bytes.Count(text, []byte(",")) > maxValues {
 		return Result{}, input.BadFile("%s has more than %d MB or %d values: import it in parts", file, maxBytes>>20, maxValues)
-	}
-	if err := textfile.Check(file, text); err != nil {
-		return Result{}, input.BadFile("%v", err)
 	}
 	s := &site{file: file, program: Recognize(content), ledger: newLedger(), trees: map[string]string{}, hosts: map[string]netip.Addr{}}
 	if s.program == XCAT {

@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/clustervision/luna/internal/textfile"
 )
 
 // This file reads what the overlays of Warewulf give to a node: mounts, time servers and the time zone.
@@ -32,7 +30,7 @@ func (w *warewulf) readServer(text []byte) {
 			} `yaml:"export paths"`
 		}
 	}
-	err := yaml.Unmarshal(textfile.Decode(text), &conf)
+	err := yaml.Unmarshal(text, &conf)
 	ip, _, _ := strings.Cut(conf.Ipaddr, "/")
 	server, _ := netip.ParseAddr(ip)
 	if err != nil || !server.IsValid() {

@@ -177,7 +177,10 @@ func readLimited(file string) ([]byte, error) {
 	if errors.Is(err, bounded.ErrTooLong) {
 		return nil, fmt.Errorf("%s is longer than %d MB: name a file such as %s", file, maxConfig>>20, packagedFile)
 	}
-	return textfile.Decode(b), err
+	if err != nil {
+		return nil, err
+	}
+	return textfile.Read(file, b)
 }
 
 // readConfig returns the settings of the configuration file by their keys. A missing default file is no error.

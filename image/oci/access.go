@@ -89,7 +89,10 @@ func storedLogin(file string, repository name.Repository) (types.AuthConfig, err
 	}
 	config := configfile.New(file)
 	if err == nil {
-		err = config.LoadFromReader(bytes.NewReader(textfile.Decode(text)))
+		text, err = textfile.Read("the file", text)
+	}
+	if err == nil {
+		err = config.LoadFromReader(bytes.NewReader(text))
 	}
 	if err != nil {
 		return types.AuthConfig{}, err

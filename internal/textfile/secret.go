@@ -10,7 +10,7 @@ import (
 )
 
 // FirstLine reads a secret from the first line of a file or a terminal, from at most limit bytes. The text has no byte order
-// mark and no line end, and is converted from UTF-16 or UTF-32. Other bytes stay, because a secret can be random. raw has the bytes
+// mark and no line end, and is converted from UTF-16 after a mark. Other bytes stay, because a secret can be random. raw has the bytes
 // before the first line feed.
 func FirstLine(r io.Reader, limit int64) (text, raw string, err error) {
 	in := bufio.NewReader(io.LimitReader(r, limit))
@@ -19,15 +19,15 @@ func FirstLine(r io.Reader, limit int64) (text, raw string, err error) {
 		return "", "", err
 	}
 	raw = strings.TrimSuffix(string(line), "\n")
-	if e, unit := wideEncoding(line); e != nil {
+	if isUTF16 := strings.HasPrefix(raw, "\xff\xfe") || strings.HasPrefix(raw, "\xfe\xff"); isUTF16 {
 		rest, err := io.ReadAll(in) // the line feed can be a part of a character
 		if err != nil {
 			return "", "", err
 		}
 		line = append(line, rest...)
-		line, _, _ = bytes.Cut(Decode(line[:len(line)-len(line)%unit]), []byte("\n"))
+		line, _, _ = bytes.Cut(Decode(line[:len(line)-len(line)%2]), []byte("\n"))
 	}
-	return strings.TrimRight(strings.TrimPrefix(string(line), byteOrderMark), "\r\n"), raw, nil
+	return strings.TrimRight(strings.TrimPrefix(string(line), "\ufeff"), "\r\n"), raw, nil
 }
 
 // Artifact describes a character that editors, web pages and wrong encodings put into a secret, or returns "". The result does not

@@ -13,9 +13,7 @@ func TestFirstLine(t *testing.T) {
 		"\xff\xfea\x00b\x00\r\x00\n\x00c\x00": "ab",
 		"\xff\xfea\x00\x0a\x4e\n\x00":         "a上",
 		"\xfe\xff\x00a\x00b\x00\n":            "ab",
-		"a\x00b\x00\n\x00":                    "ab",
-		"\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00": "a",
-		"\x80a\rb\x1a": "\x80a\rb\x1a",
+		"\x80a\rb\x1a":                        "\x80a\rb\x1a",
 	} {
 		got, raw, err := FirstLine(strings.NewReader(file), 100)
 		if wantRaw, _, _ := strings.Cut(file, "\n"); got != want || raw != wantRaw || err != nil {

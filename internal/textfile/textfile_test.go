@@ -9,25 +9,33 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 )
 
+// TestEncodingsAndLineEnds verifies that a file has one of few encodings, while a stored text keeps working in all of them.
 func TestEncodingsAndLineEnds(t *testing.T) {
 	const clean = "set -e\necho größer 計 🐍\n"
-	for name, e := range map[string]encoding.Encoding{
-		"UTF-8": unicode.UTF8, "UTF-8 with mark": unicode.UTF8BOM,
-		"UTF-16LE": unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), "UTF-16LE with mark": unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
-		"UTF-16BE": unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), "UTF-16BE with mark": unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-		"UTF-32LE": utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), "UTF-32BE": utf32.UTF32(utf32.BigEndian, utf32.UseBOM),
+	for name, tc := range map[string]struct {
+		encoding.Encoding
+		isRefused bool
+	}{
+		"UTF-8":              {unicode.UTF8, false},
+		"UTF-8 with mark":    {unicode.UTF8BOM, false},
+		"UTF-16LE with mark": {unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), false},
+		"UTF-16BE with mark": {unicode.UTF16(unicode.BigEndian, unicode.UseBOM), false},
+		"UTF-16LE":           {unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), true},
+		"UTF-16BE":           {unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), true},
+		"UTF-32LE":           {utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), true},
+		"UTF-32BE":           {utf32.UTF32(utf32.BigEndian, utf32.UseBOM), true},
 	} {
 		for _, end := range []string{"\n", "\r\n", "\r"} {
-			file, err := e.NewEncoder().Bytes([]byte(strings.ReplaceAll(clean, "\n", end)))
+			file, err := tc.NewEncoder().Bytes([]byte(strings.ReplaceAll(clean, "\n", end)))
 			if err != nil {
 				t.Fatal(err)
 			}
-			text := Decode(file)
-			if got := Plain(string(text)); got != clean || Check("f", text) != nil {
-				t.Errorf("%s, %q: the script is %q", name, end, got)
+			if got := Plain(string(file)); got != clean {
+				t.Errorf("%s, %q: the stored script is %q", name, end, got)
 			}
-			if got := string(UnixLines(text)); got != clean {
-				t.Errorf("%s, %q: the lines are %q", name, end, got)
+			text, err := Read("f", file)
+			if (err != nil) != tc.isRefused || err == nil && string(UnixLines(text)) != clean {
+				t.Errorf("%s, %q: got %q, %v", name, end, text, err)
 			}
 		}
 	}
@@ -44,9 +52,12 @@ func TestPlain(t *testing.T) {
 	}
 }
 
-func TestCheck(t *testing.T) {
-	for file, line := range map[string]string{"a\nb\xe9\nc": "line 2", "\xff\xfea\x00b": "line 1"} { // the second file is cut off
-		if err := Check("f", Decode([]byte(file))); err == nil || !strings.Contains(err.Error(), line) {
+func TestRefusalNamesLine(t *testing.T) {
+	for file, line := range map[string]string{
+		"a\nb\xe9\nc": "line 2", "a\rb\rc\xe9\r": "line 3", "a\x00\n\x00": "line 1",
+		"\xff\xfea\x00b": "line 1", // cut off
+	} {
+		if _, err := Read("f", []byte(file)); err == nil || !strings.Contains(err.Error(), line) {
 			t.Errorf("%q: got %v, want %s", file, err, line)
 		}
 	}

@@ -20,7 +20,10 @@ func (b *builder) export(r io.Reader, collection string) error {
 	if err != nil {
 		return err
 	}
-	text = bytes.TrimLeft(textfile.Decode(text), " \t\r\n")
+	if text, err = textfile.Read("the export", text); err != nil {
+		return err
+	}
+	text = bytes.TrimLeft(text, " \t\r\n")
 	dec := json.NewDecoder(bytes.NewReader(text))
 	if bytes.HasPrefix(text, []byte("[")) {
 		if err := b.exportedList(dec, text, collection); err != nil {
