@@ -82,9 +82,7 @@ func (f *formatFilter) filter(value []byte, t reflect.Type) ([]byte, error) {
 	}
 	t = jsonType(t)
 	out := append(make([]byte, 0, len(value)), value[0])
-	for rest := value[1 : len(value)-1]; len(rest) > 0; {
-		var key, member []byte
-		key, member, rest = cutMember(rest)
+	for key, member := range elements(value) {
 		field, err := memberField(t, key)
 		if err != nil {
 			return nil, err
@@ -98,7 +96,7 @@ func (f *formatFilter) filter(value []byte, t reflect.Type) ([]byte, error) {
 			continue
 		}
 		if field.keysSince > f.format && bytes.ContainsAny(key, "+-") {
-			f.lost = cmp.Or(f.lost, strings.Trim(string(key), `":`))
+			f.lost = cmp.Or(f.lost, strings.Trim(string(key), `"`))
 		}
 		for choice, since := range field.choiceSince {
 			if since > f.format && string(member) == strconv.Quote(choice) {
@@ -111,42 +109,21 @@ func (f *formatFilter) filter(value []byte, t reflect.Type) ([]byte, error) {
 		if len(out) > 1 {
 			out = append(out, ',')
 		}
-		out = append(append(out, key...), member...)
+		if key != nil {
+			out = append(append(out, key...), ':')
+		}
+		out = append(out, member...)
 	}
 	return append(out, value[len(value)-1]), nil
 }
 
-// cutMember splits the first member from the content of an object or a list. The key includes the colon, and is empty in a list.
-// A json.Decoder would take several times as long as the encoding itself.
-func cutMember(members []byte) (key, value, rest []byte) {
-	depth, inString := 0, false
-	for i := 0; i < len(members); i++ {
-		switch c := members[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			inString = !inString
-		case inString:
-		case c == '{' || c == '[':
-			depth++
-		case c == '}' || c == ']':
-			depth--
-		case c == ':' && depth == 0:
-			key = members[:i+1]
-		case c == ',' && depth == 0:
-			return key, members[len(key):i], members[i+1:]
-		}
-	}
-	return key, members[len(key):], nil
-}
-
-// memberField describes the member with a key of cutMember in a value of type t.
+// memberField describes the member with a quoted key in a value of type t.
 func memberField(t reflect.Type, key []byte) (Field, error) {
 	if t.Kind() != reflect.Struct {
 		return Field{Type: t.Elem()}, nil
 	}
 	table := fieldsOf(t)
-	name := bytes.Trim(key, `":+-`) // a Patch has keys such as "tags+"
+	name := bytes.Trim(key, `"+-`) // a Patch has keys such as "tags+"
 	i, ok := table.byName[string(name)]
 	if !ok {
 		return Field{}, fmt.Errorf("field %s of %s has no tag json", name, t)

@@ -3,10 +3,11 @@ package inventory
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
-	"unicode/utf8"
 )
 
 // A head decodes a document up to three times. This file avoids copies and buffers for each of its 100,000 objects, because
@@ -22,43 +23,52 @@ type member struct {
 // membersOf uses the memory of buffer.
 func membersOf(b []byte, buffer []member) ([]member, error) {
 	all := buffer[:0]
-	if b = bytes.Trim(b, blanks); !json.Valid(b) || b[0] != '{' {
+	if !json.Valid(b) || jsontext.Value(b).Kind() != '{' {
 		return all, json.Unmarshal(b, new(map[string]json.RawMessage)) // no error for null
 	}
-	start, colon, depth := 1, 0, 0
-	for i, text := 1, false; i < len(b); i++ {
-		switch c := b[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			text = !text
-		case text:
-		case depth == 0 && c == ':':
-			colon = i
-		case depth == 0 && (c == ',' || c == '}') && colon > start:
-			all = append(all, member{unquote(bytes.Trim(b[start:colon], blanks)), bytes.Trim(b[colon+1:i], blanks)})
-			start = i + 1
-		case c == '{' || c == '[':
-			depth++
-		case c == '}' || c == ']':
-			depth--
-		}
+	for name, value := range elements(b) {
+		key, _ := jsontext.AppendUnquote(make([]byte, 0, 64), name) // replaces invalid UTF-8
+		all = append(all, member{string(key), value})
 	}
 	slices.Reverse(all) // the last value of a repeated key counts
 	slices.SortStableFunc(all, func(a, b member) int { return strings.Compare(a.key, b.key) })
 	return slices.CompactFunc(all, func(a, b member) bool { return a.key == b.key }), nil
 }
 
-const blanks = " \t\r\n"
-
-// unquote returns the text of a valid JSON string.
-func unquote(b []byte) string {
-	if bytes.IndexByte(b, '\\') < 0 && utf8.Valid(b) {
-		return string(b[1 : len(b)-1])
+// elements returns the quoted names and the values of a valid JSON object, or the values of a list without names. Both are parts of b.
+func elements(b []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(name, value []byte) bool) {
+		dec := decoderOf(b)
+		defer release(dec)
+		open, _ := dec.ReadToken()
+		isObject := open.Kind() == '{'
+		for kind := dec.PeekKind(); kind != '}' && kind != ']'; kind = dec.PeekKind() {
+			var name []byte
+			if isObject {
+				name, _ = dec.ReadValue()
+			}
+			if value, err := dec.ReadValue(); err != nil || !yield(name, value) {
+				return
+			}
+		}
 	}
-	var text string
-	_ = json.Unmarshal(b, &text) // cannot fail
-	return text
+}
+
+var (
+	decoders = sync.Pool{New: func() any { return new(jsontext.Decoder) }}
+	noInput  = new(bytes.Buffer)
+)
+
+// decoderOf returns a decoder that does not copy b. Like encoding/json, it accepts repeated keys and invalid UTF-8, which a log can have.
+func decoderOf(b []byte) *jsontext.Decoder {
+	dec := decoders.Get().(*jsontext.Decoder)
+	dec.Reset(bytes.NewBuffer(b), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	return dec
+}
+
+func release(dec *jsontext.Decoder) {
+	dec.Reset(noInput) // frees the document
+	decoders.Put(dec)
 }
 
 // strictDecoder refuses unknown fields.

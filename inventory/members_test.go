@@ -36,6 +36,24 @@ func FuzzMembersOf(f *testing.F) {
 	})
 }
 
+func TestElements(t *testing.T) {
+	for text, want := range map[string][]string{
+		`[]`:                            nil,
+		`["a:b","c"]`:                   {"", `"a:b"`, "", `"c"`},
+		`[{"a":"{["},{}]`:               {"", `{"a":"{["}`, "", `{}`},
+		`{"k":{"a":[1,2],"b":3},"l":4}`: {`"k"`, `{"a":[1,2],"b":3}`, `"l"`, `4`},
+		`{"n1:/a,\"b":"}],\\","l":4}`:   {`"n1:/a,\"b"`, `"}],\\"`, `"l"`, `4`},
+	} {
+		var got []string
+		for name, value := range elements([]byte(text)) {
+			got = append(got, string(name), string(value))
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}
+
 // TestUnmarshalStrict verifies that an error or a rest of one value has no effect on the next value.
 func TestUnmarshalStrict(t *testing.T) {
 	for _, before := range []string{``, `1`, `1 2`, `{"4":`, `{"5":"10.0.0.1"}`, `{} {"6":"::1"}`, `"open`} {

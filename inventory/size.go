@@ -43,17 +43,19 @@ func (s *size) add(inv *Inventory, o any, sign int) {
 
 // countValues returns the number of values inside of a JSON value. An empty list or object counts like one with a value.
 func countValues(b []byte) (n int) {
-	for i, text := 0, false; i < len(b); i++ {
-		switch c := b[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			text = !text
-		case !text && (c == ',' || c == '{' || c == '['):
-			n++
+	dec := decoderOf(b)
+	defer release(dec)
+	for {
+		_, tokens := dec.StackIndex(dec.StackDepth()) // of the open list or object
+		switch token, err := dec.ReadToken(); {
+		case err != nil:
+			return n
+		case token.Kind() == '}':
+			n += max(1, int(tokens)/2)
+		case token.Kind() == ']':
+			n += max(1, int(tokens))
 		}
 	}
-	return n
 }
 
 // sizeAfter returns the size of the export after the changes of a Tx.

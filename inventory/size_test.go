@@ -37,6 +37,14 @@ func TestSizeFollowsExport(t *testing.T) {
 	}
 }
 
+func TestCountValues(t *testing.T) {
+	for text, want := range map[string]int{`7`: 0, `{}`: 1, `[1,2]`: 2, `{"a":[],"b":{"c":",[\"{"}}`: 4} {
+		if got := countValues([]byte(text)); got != want {
+			t.Errorf("%s: got %d, want %d", text, got, want)
+		}
+	}
+}
+
 func TestCheckGrowth(t *testing.T) {
 	tagged := func(n int, localboot bool) *Node {
 		node := &Node{ID: 1, Name: "a", LocalBoot: localboot}
