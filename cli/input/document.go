@@ -3,9 +3,11 @@ package input
 import (
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -45,69 +47,48 @@ func ParseDocument(name string, file []byte) (*Document, error) {
 		return nil, err
 	}
 	if json.Valid(text) {
-		return parseJSONDocument(name, text)
+		root, err := parseJSON(name, text)
+		if err != nil {
+			return nil, err
+		}
+		return newDocumentReader(name, yamlMarks{}).document(root)
 	}
-	d, err := parseYAMLDocument(name, text, partSize)
+	root, err := parseYAML(name, text)
+	if err != nil {
+		return nil, withCause(name, text, err)
+	}
+	d, err := newDocumentReader(name, marksOf(text)).document(root)
 	if err != nil {
 		return nil, withCause(name, text, err)
 	}
 	return d, nil
 }
 
-// add converts a part of a document. If continued is set, the first section of the part has begun in the part before.
-func (r *documentReader) add(root *yaml.Node, continued bool) error {
-	r.atOnce = 0
-	v, err := r.value(root, reflect.TypeFor[inventory.Document]())
-	if fields, ok := v.(map[string]any); ok {
-		return r.merge(r.all, fields, root, continued)
+// document converts the root of a file, and stores the line numbers of the objects.
+func (r *documentReader) document(root *yaml.Node) (*Document, error) {
+	if root.Tag == "!!null" { // the file has only "---"
+		root = &yaml.Node{Kind: yaml.MappingNode}
 	}
-	return err
-}
-
-// document returns the document with all parts.
-func (r *documentReader) document() (_ *Document, err error) {
-	if r.JSON, err = json.Marshal(r.all); err != nil {
-		return nil, BadFile("%s: %v", r.name, err)
+	if err := r.value(root, reflect.TypeFor[inventory.Document]()); err != nil {
+		return nil, err
 	}
-	r.JSON, err = api.CompactDocument(r.name, r.JSON)
-	return r.Document, err
-}
-
-// merge adds the fields of a part to all fields, and stores the line numbers of the objects. Each object becomes JSON at once,
-// which needs little memory. If continued is set, the first section has begun in the part before.
-func (d *Document) merge(all, fields map[string]any, root *yaml.Node, continued bool) (err error) {
-	twice := func(key *yaml.Node) error {
-		return badLine(d.name, key.Line, "'%s' stands here for the second time", key.Value)
-	}
-	for i := 0; i+1 < len(root.Content); i += 2 {
-		section, keys := root.Content[i].Value, root.Content[i+1]
-		if _, known := all[section]; known && (i > 0 || !continued) {
-			return twice(root.Content[i])
-		}
-		objects, ok := fields[section].(map[string]any)
-		if !ok || keys.Kind != yaml.MappingNode {
-			all[section] = fields[section]
+	for pair := range slices.Chunk(root.Content, 2) {
+		section, objects := pair[0].Value, pair[1]
+		if section == "cluster" || objects.Kind != yaml.MappingNode {
 			continue
 		}
-		merged, ok := all[section].(map[string]json.RawMessage)
-		if !ok {
-			merged = map[string]json.RawMessage{}
-			all[section] = merged
-		}
-		for j := 0; j < len(keys.Content); j += 2 {
-			key := keys.Content[j]
-			if merged[key.Value] != nil {
-				return twice(key)
-			}
-			if merged[key.Value], err = json.Marshal(objects[key.Value]); err != nil {
-				return badLine(d.name, key.Line, "%v", err)
-			}
-			if section != "cluster" {
-				d.Lines[section+"/"+key.Value] = key.Line
-			}
+		for object := range slices.Chunk(objects.Content, 2) {
+			r.Lines[section+"/"+object[0].Value] = object[0].Line
 		}
 	}
-	return nil
+	// The heads find errors in the order of the names, and count the bytes as encoding/json writes them.
+	document := jsontext.Value(r.out.Bytes())
+	err := document.Compact(jsontext.ReorderRawObjects(true), jsontext.EscapeForHTML(true), jsontext.EscapeForJS(true))
+	if err != nil {
+		return nil, BadFile("%s: %v", r.name, err)
+	}
+	r.JSON, err = api.CompactDocument(r.name, document)
+	return r.Document, err
 }
 
 // Explain adds the file name and the line number of the object, address or field to an error of

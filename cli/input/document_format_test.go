@@ -71,10 +71,10 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 	}
 }
 
-// TestJSONInParts verifies that a document with more values than one part keeps all objects, with their lines.
-func TestJSONInParts(t *testing.T) {
+// TestLargeJSON verifies that a large document keeps all objects, with their lines.
+func TestLargeJSON(t *testing.T) {
 	nodes := map[string]any{}
-	for i := range partValues {
+	for i := range 20_000 {
 		nodes[fmt.Sprintf("n%05d", i)] = map[string]any{"comment": "\"}\\"}
 	}
 	file, err := json.MarshalIndent(map[string]any{"groups": map[string]any{}, "luna": 1, "nodes": nodes}, "", " ")

@@ -2,119 +2,70 @@ package input
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clustervision/luna/api"
 )
 
-// partValues is the usual number of JSON values that are converted in one step.
-const partValues = 20_000
-
-// jsonScanner converts valid JSON to the nodes of the YAML library, so that both formats have the same rules and messages. The
-// library itself does not read all JSON, and needs too much memory for a large file.
-type jsonScanner struct {
-	rest   []byte
-	line   int
-	values int // in the current part
-}
-
-// parseJSONDocument reads valid JSON in parts that end between two objects.
-func parseJSONDocument(name string, text []byte) (*Document, error) {
+// parseJSON converts valid JSON to the nodes of the YAML library, so that both formats have the same rules and messages. The
+// library itself does not read all JSON.
+func parseJSON(name string, text []byte) (*yaml.Node, error) {
 	if _, err := api.CompactDocument(name, text); err != nil { // checks the limits
 		return nil, err
 	}
-	r, s := newDocumentReader(name), &jsonScanner{rest: text, line: 1}
-	add := func(continued bool, content ...*yaml.Node) error {
-		if s.values > maxAtOnce {
-			return badLine(name, content[0].Line, "this object has more than %d values", maxAtOnce)
-		}
-		s.values = 0
-		return r.add(&yaml.Node{Kind: yaml.MappingNode, Content: content}, continued)
+	// documentReader names a repeated key with its line. Half of a surrogate pair becomes U+FFFD.
+	dec := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	root, err := (&jsonReader{Decoder: dec, text: text, line: 1}).node()
+	if err == nil && root.Kind != yaml.MappingNode {
+		err = badLine(name, root.Line, "the file must hold an object with fields, such as {\"luna\": 1, \"nodes\": {}}")
 	}
-	if s.peek() != '{' {
-		return nil, badLine(name, s.line, "the file must hold an object with fields, such as {\"luna\": 1, \"nodes\": {}}")
-	}
-	for s.open(); s.more(); {
-		section := s.node()
-		if s.peek() != '{' {
-			if err := add(false, section, s.node()); err != nil {
-				return nil, err
-			}
-			continue
-		}
-		s.open()
-		for continued, more := false, true; more; continued = true {
-			objects := &yaml.Node{Kind: yaml.MappingNode, Line: section.Line}
-			for more = s.more(); more && s.values < partValues; more = s.more() {
-				objects.Content = append(objects.Content, s.node(), s.node())
-			}
-			if err := add(continued, section, objects); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return r.document()
+	return root, err
 }
 
-// peek skips blanks and separators, and returns the next byte.
-func (s *jsonScanner) peek() byte {
-	for ; ; s.rest = s.rest[1:] {
-		switch s.rest[0] {
-		case '\n':
-			s.line++
-		case ' ', '\t', ',', ':':
-		default:
-			return s.rest[0]
-		}
-	}
+// jsonReader is a decoder that counts the lines of its text.
+type jsonReader struct {
+	*jsontext.Decoder
+	text    []byte
+	line    int
+	counted int64 // the offset that has this line
 }
 
-// open consumes the bracket that peek has returned.
-func (s *jsonScanner) open() { s.rest = s.rest[1:] }
-
-// more reports whether an object or a list has a further element. Otherwise more consumes the closing bracket.
-func (s *jsonScanner) more() bool {
-	if c := s.peek(); c != '}' && c != ']' {
-		return true
+// node returns the next key or value.
+func (r *jsonReader) node() (*yaml.Node, error) {
+	token, err := r.ReadToken()
+	if err != nil {
+		return nil, err
 	}
-	s.rest = s.rest[1:]
-	return false
-}
-
-// node returns the next key or value. After maxAtOnce values, objects and lists are incomplete.
-func (s *jsonScanner) node() *yaml.Node {
-	first := s.peek()
-	n := &yaml.Node{Kind: yaml.ScalarNode, Line: s.line}
-	s.values++
-	end := 1
-	switch first {
-	case '{', '[':
-		if n.Kind = yaml.MappingNode; first == '[' {
-			n.Kind = yaml.SequenceNode
-		}
-		for s.open(); s.more(); {
-			if inner := s.node(); s.values <= maxAtOnce {
-				n.Content = append(n.Content, inner)
-			}
-		}
-		return n
+	r.line += bytes.Count(r.text[r.counted:r.InputOffset()], []byte("\n"))
+	r.counted = r.InputOffset()
+	n := &yaml.Node{Kind: yaml.ScalarNode, Line: r.line}
+	switch token.Kind() {
+	case '{':
+		n.Kind = yaml.MappingNode
+		return n, r.content(n, '}')
+	case '[':
+		n.Kind = yaml.SequenceNode
+		return n, r.content(n, ']')
 	case '"':
-		for ; s.rest[end] != '"'; end++ {
-			if s.rest[end] == '\\' {
-				end++
-			}
-		}
-		n.Tag, n.Value = "!!str", string(s.rest[1:end])
-		if end++; bytes.IndexByte(s.rest[:end], '\\') >= 0 {
-			_ = json.Unmarshal(s.rest[:end], &n.Value) // the JSON is valid
-		}
+		n.Value, n.Tag = token.String(), "!!str"
 	default:
-		end = bytes.IndexAny(s.rest, " \t\n,]}")
-		n.Value = string(s.rest[:end])
+		n.Value = token.String()
 		n.Tag = n.ShortTag()
 	}
-	s.rest = s.rest[end:]
-	return n
+	return n, nil
+}
+
+// content reads the rest of an object or a list.
+func (r *jsonReader) content(n *yaml.Node, end jsontext.Kind) error {
+	for r.PeekKind() != end {
+		inner, err := r.node()
+		if err != nil {
+			return err
+		}
+		n.Content = append(n.Content, inner)
+	}
+	_, err := r.ReadToken()
+	return err
 }

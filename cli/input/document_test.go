@@ -122,3 +122,13 @@ var nasty = rapid.OneOf(
 		" x", "x ", "\tx", "a\n", "\n", "\n\n", "\n\nb", "a\n\n", " a\nb", "a\n  b\n", "a\n \n", "  \na", "\ta\nb", "a\r\nb\r\n", "#!/bin/bash\n# a\n", "key:\n  - a\n",
 	}),
 )
+
+func TestExceedsText(t *testing.T) {
+	for file, want := range map[string]bool{
+		"        a: b\n        c: d\n": false, "a: b\nc: de\n": true, strings.Repeat(`\x7f`, 10): false, strings.Repeat(`\x7f`, 11): true,
+	} {
+		if got := exceedsText([]byte(file), 10); got != want {
+			t.Errorf("%q: got %t", file, got)
+		}
+	}
+}

@@ -1,8 +1,12 @@
 package input
 
 import (
+	"bytes"
 	"cmp"
 	"encoding"
+	"encoding/json"
+	"encoding/json/jsontext"
+	"errors"
 	"net/netip"
 	"reflect"
 	"regexp"
@@ -15,34 +19,37 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// documentReader converts the nodes of a file to JSON values. The types of inventory.Document determine the
+// documentReader converts the nodes of a file to JSON. The types of inventory.Document determine the
 // result: a text field stays a text, even if the value looks like a number.
 type documentReader struct {
 	*Document
+	out     bytes.Buffer
+	enc     *jsontext.Encoder                        // writes to out
 	values  int                                      // number of values
 	size    int                                      // total size of the texts in bytes
-	atOnce  int                                      // number of values in the current part
+	atOnce  int                                      // number of values in the current object
 	structs map[reflect.Type]map[string]reflect.Type // types of the fields, by name
 	secrets map[reflect.Type]map[string]bool         // names of the secret fields
 	marks   yamlMarks
-	depth   int            // nesting depth of the current value
-	merged  int            // number of fields from merge keys
-	all     map[string]any // the sections of the parts so far
+	depth   int // nesting depth of the current value
+	merged  int // number of fields from merge keys
 }
 
-func newDocumentReader(name string) *documentReader {
-	return &documentReader{
-		Document: newDocument(name), all: map[string]any{},
+func newDocumentReader(name string, marks yamlMarks) *documentReader {
+	r := &documentReader{
+		Document: newDocument(name), marks: marks,
 		structs: map[reflect.Type]map[string]reflect.Type{}, secrets: map[reflect.Type]map[string]bool{},
 	}
+	r.enc = jsontext.NewEncoder(&r.out)
+	return r
 }
 
-func (r *documentReader) bad(n *yaml.Node, format string, args ...any) (any, error) {
-	return nil, badLine(r.name, n.Line, format, args...)
+func (r *documentReader) bad(n *yaml.Node, format string, args ...any) error {
+	return badLine(r.name, n.Line, format, args...)
 }
 
 // value converts a value to type t. A nil type accepts every value.
-func (r *documentReader) value(n *yaml.Node, t reflect.Type) (any, error) {
+func (r *documentReader) value(n *yaml.Node, t reflect.Type) error {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
@@ -71,24 +78,29 @@ func (r *documentReader) value(n *yaml.Node, t reflect.Type) (any, error) {
 		if t != nil && t.Kind() != reflect.Slice {
 			return r.bad(n, "a list stands where %s is needed", typeName(t))
 		}
-		list := make([]any, len(n.Content))
-		for i, item := range n.Content {
-			var of reflect.Type
-			if t != nil {
-				of = t.Elem()
-			}
-			var err error
-			if list[i], err = r.value(item, of); err != nil {
-				return nil, err
-			}
-		}
-		return list, nil
+		return r.list(n, t)
 	}
 	return r.scalar(n, t)
 }
 
+// list converts a sequence. t is a slice, or nil.
+func (r *documentReader) list(n *yaml.Node, t reflect.Type) error {
+	if t != nil {
+		t = t.Elem()
+	}
+	if err := r.enc.WriteToken(jsontext.BeginArray); err != nil {
+		return err
+	}
+	for _, item := range n.Content {
+		if err := r.value(item, t); err != nil {
+			return err
+		}
+	}
+	return r.enc.WriteToken(jsontext.EndArray)
+}
+
 // fields converts a mapping to an object. t is a struct with JSON tags, a map, or nil.
-func (r *documentReader) fields(n *yaml.Node, t reflect.Type) (any, error) {
+func (r *documentReader) fields(n *yaml.Node, t reflect.Type) error {
 	types := func(string) (of reflect.Type, known bool) { return nil, true }
 	switch {
 	case t != nil && t.Kind() == reflect.Map:
@@ -108,9 +120,11 @@ func (r *documentReader) fields(n *yaml.Node, t reflect.Type) (any, error) {
 		}
 	}
 	if err := r.expandMerges(n); err != nil {
-		return nil, err
+		return err
 	}
-	object := make(map[string]any, len(n.Content)/2)
+	if err := r.enc.WriteToken(jsontext.BeginObject); err != nil {
+		return err
+	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key := n.Content[i]
 		if key.Kind != yaml.ScalarNode {
@@ -119,8 +133,13 @@ func (r *documentReader) fields(n *yaml.Node, t reflect.Type) (any, error) {
 		if strings.ContainsAny(key.Value, "\u00a0“”") {
 			return r.bad(key, "'%s' cannot be a name", key.Value)
 		}
-		if _, twice := object[key.Value]; twice {
+		if err := r.enc.WriteToken(jsontext.String(key.Value)); errors.Is(err, jsontext.ErrDuplicateName) {
 			return r.bad(key, "'%s' stands here for the second time", key.Value)
+		} else if err != nil {
+			return err
+		}
+		if isInSection := r.depth == 2; isInSection {
+			r.atOnce = 0
 		}
 		r.size += len(key.Value)
 		of, known := types(key.Value)
@@ -129,16 +148,14 @@ func (r *documentReader) fields(n *yaml.Node, t reflect.Type) (any, error) {
 		}
 		if r.secrets[t][key.Value] {
 			if err := r.checkSecret(key, n.Content[i+1]); err != nil {
-				return nil, err
+				return err
 			}
 		}
-		v, err := r.value(n.Content[i+1], of)
-		if err != nil {
-			return nil, err
+		if err := r.value(n.Content[i+1], of); err != nil {
+			return err
 		}
-		object[key.Value] = v
 	}
-	return object, nil
+	return r.enc.WriteToken(jsontext.EndObject)
 }
 
 // expandMerges replaces each merge key (<<) of a mapping with the fields that the key names. The own fields of the mapping have
@@ -183,9 +200,9 @@ func (r *documentReader) expandMerges(n *yaml.Node) error {
 // decimal matches a whole number. YAML 1.1 would read a number with a leading zero as octal. Programs write 12.0 for 12.
 var decimal = regexp.MustCompile(`^([-+]?[0-9]+)(\.0)?$`)
 
-func (r *documentReader) scalar(n *yaml.Node, t reflect.Type) (any, error) {
+func (r *documentReader) scalar(n *yaml.Node, t reflect.Type) error {
 	if n.Tag == "!!null" {
-		return nil, nil
+		return r.enc.WriteToken(jsontext.Null)
 	}
 	switch {
 	case t == nil:
@@ -193,23 +210,27 @@ func (r *documentReader) scalar(n *yaml.Node, t reflect.Type) (any, error) {
 		if err := n.Decode(&v); err != nil {
 			return r.bad(n, "'%s' cannot be read", n.Value)
 		}
-		return v, nil
+		b, err := json.Marshal(v)
+		if err != nil {
+			return r.bad(n, "%v", err)
+		}
+		return r.enc.WriteValue(b)
 	case t.Kind() == reflect.String, isText(t):
 		if t == reflect.TypeFor[netip.Addr]() {
 			r.addresses[n.Value] = n.Line
 		}
-		return n.Value, nil
+		return r.enc.WriteToken(jsontext.String(n.Value))
 	case t.Kind() == reflect.Bool:
 		if b, err := inventory.ParseBool(n.Value); err == nil {
-			return b, nil
+			return r.enc.WriteToken(jsontext.Bool(b))
 		}
 	case t.Kind() == reflect.Int:
 		if m := decimal.FindStringSubmatch(strings.ReplaceAll(n.Value, "_", "")); m != nil {
 			if i, err := strconv.ParseInt(m[1], 10, 64); err == nil {
-				return i, nil
+				return r.enc.WriteToken(jsontext.Int(i))
 			}
 		} else if i := int64(0); n.Tag == "!!int" && n.Decode(&i) == nil { // such as 0x80a1
-			return i, nil
+			return r.enc.WriteToken(jsontext.Int(i))
 		}
 	}
 	return r.bad(n, "'%s' stands where %s is needed", n.Value, typeName(t))

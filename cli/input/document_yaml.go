@@ -12,58 +12,12 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// parseYAMLDocument reads a document in parts of about size bytes. If the parts are not independent, for example because of an
-// alias, parseYAMLDocument reads the whole document at once.
-func parseYAMLDocument(name string, b []byte, size int) (*Document, error) {
-	if exceedsText(b, MaxDocument) {
+// parseYAML parses a file with exactly one YAML document.
+func parseYAML(name string, text []byte) (*yaml.Node, error) {
+	if exceedsText(text, MaxDocument) {
 		return nil, BadFile("%s is longer than %d MB without its indentation", name, MaxDocument>>20)
 	}
-	parts, whole := splitYAML(b, size), yamlPart{text: b}
-	for _, p := range parts {
-		if p.values > maxAtOnce {
-			return nil, BadFile("%s has more than %d values or more than %d levels. Only YAML in the style of luna export, and JSON, can have more values", name, maxAtOnce, maxDepth)
-		}
-		whole.values += p.values
-	}
-	if whole.values > maxValues {
-		return nil, BadFile("%s has more than %d values", name, maxValues)
-	}
-	marks := marksOf(b)
-	d, malformed, err := parseParts(name, parts, marks)
-	switch {
-	case !malformed || len(parts) == 1:
-	case whole.values > maxAtOnce:
-		err = BadFile("%v (with more than %d values, each object must be valid YAML on its own, without aliases)", err, maxAtOnce)
-	default:
-		d, _, err = parseParts(name, []yamlPart{whole}, marks)
-	}
-	return d, err
-}
-
-// parseParts converts the parts of a document to JSON. malformed reports an error that a wrong cut can cause.
-func parseParts(name string, parts []yamlPart, marks yamlMarks) (_ *Document, malformed bool, err error) {
-	r := newDocumentReader(name)
-	r.marks = marks
-	for i, p := range parts {
-		root, err := parseYAML(name, p)
-		if err != nil {
-			return nil, true, err
-		}
-		if i+1 < len(parts) && !parts[i+1].continues(root) {
-			return nil, true, badLine(name, parts[i+1].line+1, "this line is not in a section")
-		}
-		if err := r.add(root, i > 0); err != nil {
-			return nil, false, err
-		}
-	}
-	d, err := r.document()
-	return d, false, err
-}
-
-// parseYAML parses a part of a file with exactly one YAML document.
-func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
-	shift := max(0, p.line-1) // the header is the first line
-	dec := yaml.NewDecoder(io.MultiReader(bytes.NewReader(p.header), bytes.NewReader(p.text)))
+	dec := yaml.NewDecoder(bytes.NewReader(text))
 	var root, more yaml.Node
 	err := dec.Decode(&root)
 	if errors.Is(err, io.EOF) {
@@ -74,10 +28,9 @@ func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
 			err = dec.Decode(&more)
 		}
 		if err == nil {
-			return nil, badLine(name, more.Line+shift, "a second YAML document begins here, but a file may hold only one")
+			return nil, badLine(name, more.Line, "a second YAML document begins here, but a file may hold only one")
 		}
 		if errors.Is(err, io.EOF) {
-			shiftLines(&root, shift)
 			return root.Content[0], nil
 		}
 	}
@@ -89,7 +42,7 @@ func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
 	}
 	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
 		line, _ := strconv.Atoi(m[1]) // digits
-		return nil, syntaxError{badLine(name, line+shift, "this is not valid YAML: %s", m[2])}
+		return nil, syntaxError{badLine(name, line, "this is not valid YAML: %s", m[2])}
 	}
 	return nil, syntaxError{BadFile("%s: this is not valid YAML: %s", name, strings.TrimPrefix(err.Error(), "yaml: "))}
 }
@@ -102,11 +55,16 @@ func (e syntaxError) Unwrap() error { return e.error }
 // yamlLine matches the errors of yaml.v3 that contain a line number.
 var yamlLine = regexp.MustCompile(`(?s)^yaml: line ([0-9]+): (.*)$`)
 
-func shiftLines(n *yaml.Node, shift int) {
-	n.Line += shift
-	for _, inner := range n.Content {
-		shiftLines(inner, shift)
+// exceedsText reports whether a document has more than limit bytes without its indentation. Escape sequences count less,
+// because an escape sequence is up to six bytes, and up to four times, longer than its character.
+func exceedsText(b []byte, limit int) bool {
+	for line := range bytes.Lines(b) {
+		n := len(bytes.TrimLeft(line, " "))
+		if limit -= max(n/4, n-6*bytes.Count(line, []byte(`\`))); limit < 0 {
+			return true
+		}
 	}
+	return false
 }
 
 // looksLikeJSON matches the beginning of a JSON document, also after a comment, which JSON does not allow.

@@ -18,10 +18,8 @@ const (
 	MaxDocument = 64 << 20  // bytes of a table, and of the texts in a document
 	maxValues   = 6_000_000
 	maxDepth    = 50
-	// maxAtOnce limits the values of a table, and of the YAML that the library reads in one step.
+	// maxAtOnce limits the values of a table, and of one object in a document.
 	maxAtOnce = 2_000_000
-	// partSize is the usual size of this YAML in bytes.
-	partSize = 256 << 10
 )
 
 // ReadUpTo returns an input of at most limit bytes.

@@ -3,6 +3,7 @@ package view
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"io"
 	"regexp"
 	"strconv"
@@ -10,15 +11,14 @@ import (
 	"unicode"
 )
 
-// WriteYAML writes v as YAML, with the names and the order of the JSON fields. yaml.v3 needs
-// seconds for a cluster of 10,000 nodes, and quotes strings only for YAML 1.2.
+// WriteYAML writes v as YAML, with the names and the order of the JSON fields. The YAML library needs several times as long,
+// puts a script into one line if a line of it ends with a blank, and leaves = without quotes, which Ansible cannot read.
 func WriteYAML(w io.Writer, v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {
 		return err
 	}
-	y := yamlWriter{dec: json.NewDecoder(bytes.NewReader(b))}
-	y.dec.UseNumber()
+	y := yamlWriter{dec: jsontext.NewDecoder(bytes.NewBuffer(b), json.DefaultOptionsV1())}
 	if err := y.value(atTop, 0); err != nil {
 		return err
 	}
@@ -37,46 +37,50 @@ const (
 
 // yamlWriter converts JSON to YAML.
 type yamlWriter struct {
-	dec *json.Decoder
+	dec *jsontext.Decoder
 	out bytes.Buffer
 }
 
 // value writes the next JSON value. A block is indented by two blanks for each level of depth.
 func (y *yamlWriter) value(at place, depth int) error {
-	tok, err := y.dec.Token()
+	token, err := y.dec.ReadToken()
 	if err != nil {
 		return err
 	}
-	if open, ok := tok.(json.Delim); ok && y.dec.More() {
-		return y.block(open, at, depth)
+	kind := token.Kind()
+	isOpen := kind == '{' || kind == '['
+	if isOpen && y.hasMore() {
+		return y.block(kind, at, depth)
 	}
 	if at != atTop {
 		y.out.WriteByte(' ')
 	}
-	switch tok := tok.(type) {
-	case json.Delim: // empty
-		y.out.WriteString(map[json.Delim]string{'{': "{}\n", '[': "[]\n"}[tok])
-		_, err := y.dec.Token()
+	switch {
+	case isOpen: // and empty
+		end, err := y.dec.ReadToken()
+		y.out.WriteString(kind.String() + end.Kind().String() + "\n")
 		return err
-	case string:
-		y.text(tok, max(1, depth))
-	case nil:
-		y.out.WriteString("null\n")
-	case json.Number:
-		y.out.WriteString(tok.String() + "\n")
-	case bool:
-		y.out.WriteString(strconv.FormatBool(tok) + "\n")
+	case kind == '"':
+		y.text(token.String(), max(1, depth))
+	default:
+		y.out.WriteString(token.String() + "\n")
 	}
 	return nil
 }
 
+// hasMore reports whether the open object or list has a further element.
+func (y *yamlWriter) hasMore() bool {
+	next := y.dec.PeekKind()
+	return next != '}' && next != ']'
+}
+
 // block writes the fields of an object or the items of a list. After a dash, the first field or
 // item is on the same line.
-func (y *yamlWriter) block(open json.Delim, at place, depth int) error {
+func (y *yamlWriter) block(open jsontext.Kind, at place, depth int) error {
 	if at == afterKey {
 		y.out.WriteByte('\n')
 	}
-	for first := true; y.dec.More(); first = false {
+	for first := true; y.hasMore(); first = false {
 		if first && at == afterDash {
 			y.out.WriteByte(' ')
 		} else {
@@ -86,11 +90,11 @@ func (y *yamlWriter) block(open json.Delim, at place, depth int) error {
 		if open == '[' {
 			y.out.WriteByte('-')
 		} else {
-			key, err := y.dec.Token()
+			key, err := y.dec.ReadToken()
 			if err != nil {
 				return err
 			}
-			y.scalar(key.(string))
+			y.scalar(key.String())
 			y.out.WriteByte(':')
 			next = afterKey
 		}
@@ -98,7 +102,7 @@ func (y *yamlWriter) block(open json.Delim, at place, depth int) error {
 			return err
 		}
 	}
-	_, err := y.dec.Token() // the closing delimiter
+	_, err := y.dec.ReadToken() // the closing delimiter
 	return err
 }
 
