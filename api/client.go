@@ -51,7 +51,11 @@ func (c *Client) do(ctx context.Context, method, path string, in, out any) error
 		_, _ = io.Copy(io.Discard, resp.Body)
 		return nil
 	}
-	if err := json.NewDecoder(limitAnswer(resp.Body)).Decode(out); err != nil {
+	answer, err := readAnswer(resp.Body)
+	if err == nil {
+		err = json.Unmarshal(answer, out)
+	}
+	if err != nil {
 		return inventory.Errorf(inventory.KindUnavailable, "", "", "the answer of %s broke off: %v", c.Base, err)
 	}
 	if w, ok := out.(*Written); ok && c.Wrote != nil {

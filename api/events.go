@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,7 +34,7 @@ func (q EventQuery) values() url.Values {
 // Events returns the selected events of all heads, the newest last.
 func (c *Client) Events(ctx context.Context, q EventQuery) ([]Event, error) {
 	list := []Event{}
-	err := c.readEvents(ctx, q.values(), limitAnswer, func(e Event) { list = append(list, e) })
+	err := c.readEvents(ctx, q.values(), func(e Event) { list = append(list, e) })
 	return list, err
 }
 
@@ -41,22 +42,33 @@ func (c *Client) Events(ctx context.Context, q EventQuery) ([]Event, error) {
 func (c *Client) FollowEvents(ctx context.Context, q EventQuery, do func(Event)) error {
 	v := q.values()
 	v.Set("follow", "true")
-	return c.readEvents(ctx, v, func(r io.Reader) io.Reader { return r }, do)
+	return c.readEvents(ctx, v, do)
 }
 
-func (c *Client) readEvents(ctx context.Context, v url.Values, limit func(io.Reader) io.Reader, do func(Event)) error {
+func (c *Client) readEvents(ctx context.Context, v url.Values, do func(Event)) error {
 	resp, err := c.send(ctx, "GET", PathEvents+"?"+v.Encode(), nil)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
-	for in := json.NewDecoder(limit(resp.Body)); ; {
+	incomplete := func(err error) error {
+		return inventory.Errorf(inventory.KindUnavailable, "", "", "the list of events from %s is incomplete: %v", c.Base, err)
+	}
+	var body io.Reader = resp.Body
+	if !v.Has("follow") {
+		list, err := readAnswer(body)
+		if err != nil {
+			return incomplete(err)
+		}
+		body = bytes.NewReader(list)
+	}
+	for in := json.NewDecoder(body); ; {
 		var e Event
 		switch err := in.Decode(&e); {
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
-			return inventory.Errorf(inventory.KindUnavailable, "", "", "the list of events from %s is incomplete: %v", c.Base, err)
+			return incomplete(err)
 		}
 		do(e)
 	}

@@ -2,10 +2,12 @@ package api
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"io"
 	"math"
 
+	"github.com/clustervision/luna/internal/jsonsize"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -24,7 +26,7 @@ const (
 	maxAnswerValues = 24_000_000
 )
 
-// amount is the size of JSON, or a limit for the size.
+// amount is a limit for the size of JSON.
 type amount struct {
 	indented, bytes, values, depth int
 	objects                        int // values at the second level: the objects of a document
@@ -36,96 +38,54 @@ var (
 	answerLimit   = amount{maxAnswer, maxAnswer, maxAnswerValues, maxDepth, math.MaxInt}
 )
 
-// limited reads JSON without the blanks between values, and returns an error beyond a limit.
-type limited struct {
-	io.Reader
-	subject    string // for the error
-	limit, has amount
-
-	depth         int
-	text, escaped bool // the next byte is inside a string, follows a backslash
-	word          bool // the last byte belongs to a number or a word
-}
-
-func (l *limited) Read(p []byte) (kept int, err error) {
-	for kept == 0 && err == nil && len(p) > 0 {
-		var n int
-		n, err = l.Reader.Read(p)
-		for _, b := range p[:n] {
-			if l.scan(b) {
-				p[kept] = b
-				kept++
-			}
-		}
-		l.has.indented, l.has.bytes = l.has.indented+n, l.has.bytes+kept
-		if excess := l.excess(); excess != "" {
-			return 0, inventory.Errorf(inventory.KindInvalid, "", "", "%s is %s are possible", l.subject, excess)
-		}
-	}
-	return kept, err
-}
-
-// scan counts a byte, and reports whether the JSON needs the byte. The first blank after a word stays, so that 1 2 does not
-// become 12.
-func (l *limited) scan(b byte) bool {
-	afterWord := l.word
-	l.word = false
-	switch {
-	case l.escaped:
-		l.escaped = false
-	case b == '"':
-		l.text = !l.text
-	case l.text:
-		l.escaped = b == '\\'
-	case b == ' ' || b == '\n' || b == '\t' || b == '\r':
-		return afterWord
-	case b == '{' || b == '[':
-		l.depth++
-		l.has.depth = max(l.has.depth, l.depth)
-		fallthrough
-	case b == ',':
-		if l.has.values++; l.depth == 2 {
-			l.has.objects++
-		}
-	case b == '}' || b == ']':
-		l.depth--
+// check returns an error if JSON exceeds the limit. It leaves syntax errors to the parser.
+func (most amount) check(subject string, b []byte) error {
+	var excess string
+	switch has := jsonsize.Of(b); {
+	case has.Depth > most.depth:
+		excess = fmt.Sprintf("too deep: at most %d levels", most.depth)
+	case len(b) > most.indented:
+		excess = fmt.Sprintf("too large: at most %d MB with blanks", most.indented>>20)
+	case has.Values > most.values, len(b) >= most.bytes && len(compact(b)) >= most.bytes:
+		excess = fmt.Sprintf("too large: at most %d MB and %d values", most.bytes>>20, most.values)
+	case has.SecondLevel > most.objects:
+		excess = fmt.Sprintf("too large: at most %d objects", most.objects)
 	default:
-		l.word = b != ':'
+		return nil
 	}
-	return true
+	return inventory.Errorf(inventory.KindInvalid, "", "", "%s is %s are possible", subject, excess)
 }
 
-// excess describes the exceeded limit, or returns "".
-func (l *limited) excess() string {
-	switch has, most := l.has, l.limit; {
-	case has.depth > most.depth:
-		return fmt.Sprintf("too deep: at most %d levels", most.depth)
-	case has.bytes >= most.bytes || has.values > most.values:
-		return fmt.Sprintf("too large: at most %d MB and %d values", most.bytes>>20, most.values)
-	case has.indented > most.indented:
-		return fmt.Sprintf("too large: at most %d MB with blanks", most.indented>>20)
-	case has.objects > most.objects:
-		return fmt.Sprintf("too large: at most %d objects", most.objects)
+// read returns the JSON in r, or an error beyond the limit.
+func (most amount) read(subject string, r io.Reader) ([]byte, error) {
+	b, err := io.ReadAll(io.LimitReader(r, int64(most.indented)+1))
+	if err != nil {
+		return nil, err
 	}
-	return ""
+	return b, most.check(subject, b)
 }
 
-// CompactDocument returns the JSON of a document without indentation, or an error if the heads would refuse its size. name
-// is the subject of the error. CompactDocument does not check the syntax.
-func CompactDocument(name string, document []byte) ([]byte, error) {
-	return io.ReadAll(&limited{Reader: bytes.NewReader(document), subject: name, limit: documentLimit})
+// compact returns a copy of JSON without the blanks between its values. Invalid JSON keeps them.
+func compact(b []byte) []byte {
+	b, _ = jsontext.AppendFormat(nil, b, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true), jsontext.PreserveRawStrings(true))
+	return bytes.TrimLeft(b, " \t\r\n")
 }
 
-// LimitRequest limits the JSON in the body of a request to a path.
-func LimitRequest(path string, body io.Reader) io.Reader {
+// CheckDocument returns an error if the heads would refuse the size of a document in JSON. name is the subject of the error.
+func CheckDocument(name string, document []byte) error { return documentLimit.check(name, document) }
+
+// ReadRequest returns the JSON in the body of a request to a path, without blanks, or an error beyond a limit.
+func ReadRequest(path string, body io.Reader) ([]byte, error) {
 	limit := requestLimit
 	if path == "/v1/document" {
 		limit = documentLimit
 	}
-	return &limited{Reader: body, subject: "the request", limit: limit}
+	b, err := limit.read("the request", body)
+	if err != nil {
+		return nil, err
+	}
+	return compact(b), nil
 }
 
-// limitAnswer limits the JSON in the answer of a head.
-func limitAnswer(r io.Reader) io.Reader {
-	return &limited{Reader: r, subject: "the answer", limit: answerLimit}
-}
+// readAnswer returns the JSON in the answer of a head, or an error beyond a limit.
+func readAnswer(body io.Reader) ([]byte, error) { return answerLimit.read("the answer", body) }

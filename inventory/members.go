@@ -38,8 +38,11 @@ func membersOf(b []byte, buffer []member) ([]member, error) {
 // elements returns the quoted names and the values of a valid JSON object, or the values of a list without names. Both are parts of b.
 func elements(b []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(name, value []byte) bool) {
-		dec := decoderOf(b)
-		defer release(dec)
+		dec := decoders.Get().(*jsontext.Decoder)
+		defer decoders.Put(dec)
+		defer dec.Reset(noInput) // frees b
+		// The decoder does not copy a buffer. Like encoding/json, it must accept all that old logs can contain.
+		dec.Reset(bytes.NewBuffer(b), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 		open, _ := dec.ReadToken()
 		isObject := open.Kind() == '{'
 		for kind := dec.PeekKind(); kind != '}' && kind != ']'; kind = dec.PeekKind() {
@@ -58,18 +61,6 @@ var (
 	decoders = sync.Pool{New: func() any { return new(jsontext.Decoder) }}
 	noInput  = new(bytes.Buffer)
 )
-
-// decoderOf returns a decoder that does not copy b. Like encoding/json, it accepts repeated keys and invalid UTF-8, which a log can have.
-func decoderOf(b []byte) *jsontext.Decoder {
-	dec := decoders.Get().(*jsontext.Decoder)
-	dec.Reset(bytes.NewBuffer(b), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	return dec
-}
-
-func release(dec *jsontext.Decoder) {
-	dec.Reset(noInput) // frees the document
-	decoders.Put(dec)
-}
 
 // strictDecoder refuses unknown fields.
 type strictDecoder struct {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/clustervision/luna/internal/jsonsize"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
@@ -37,25 +38,8 @@ func (s *size) add(inv *Inventory, o any, sign int) {
 	_, _, name := Identify(o)
 	flags := bytes.Count(b, []byte(`":true`)) // true counts like false, so a full cluster can still change a flag
 	s.bytes += sign * (len(name) + len(`"":,`) + len(b) + flags)
-	s.values += sign * (1 + countValues(b))
+	s.values += sign * (1 + jsonsize.Of(b).Values)
 	s.objects += sign
-}
-
-// countValues returns the number of values inside of a JSON value. An empty list or object counts like one with a value.
-func countValues(b []byte) (n int) {
-	dec := decoderOf(b)
-	defer release(dec)
-	for {
-		_, tokens := dec.StackIndex(dec.StackDepth()) // of the open list or object
-		switch token, err := dec.ReadToken(); {
-		case err != nil:
-			return n
-		case token.Kind() == '}':
-			n += max(1, int(tokens)/2)
-		case token.Kind() == ']':
-			n += max(1, int(tokens))
-		}
-	}
 }
 
 // sizeAfter returns the size of the export after the changes of a Tx.

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/clustervision/luna/internal/jsonsize"
 )
 
 // TestSizeFollowsExport verifies that the size changes exactly like the export.
@@ -18,7 +20,7 @@ func TestSizeFollowsExport(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return [2]int{len(b) - inv.size.bytes, countValues(b) - inv.size.values}
+		return [2]int{len(b) - inv.size.bytes, jsonsize.Of(b).Values - inv.size.values}
 	}
 	want := frame()
 	for _, o := range []any{
@@ -33,14 +35,6 @@ func TestSizeFollowsExport(t *testing.T) {
 	} {
 		if inv = stored(inv, o); frame() != want {
 			t.Errorf("after %+v: the export is larger by %v, want %v", o, frame(), want)
-		}
-	}
-}
-
-func TestCountValues(t *testing.T) {
-	for text, want := range map[string]int{`7`: 0, `{}`: 1, `[1,2]`: 2, `{"a":[],"b":{"c":",[\"{"}}`: 4} {
-		if got := countValues([]byte(text)); got != want {
-			t.Errorf("%s: got %d, want %d", text, got, want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"io"
 	"net/http"
 	"strings"
@@ -14,8 +15,25 @@ func limitRequest(r *http.Request, role api.Role) {
 	if !isJSON || role == api.RoleHead && strings.HasPrefix(r.URL.Path, api.PathCommands) { // the sending head has already checked a command
 		return
 	}
-	r.Body = struct {
-		io.Reader
-		io.Closer
-	}{api.LimitRequest(r.URL.Path, r.Body), r.Body}
+	r.Body = &limitedBody{ReadCloser: r.Body, path: r.URL.Path}
+}
+
+// limitedBody reads and checks the whole body when a handler first asks for it, so a refused caller costs no memory.
+type limitedBody struct {
+	io.ReadCloser
+	path    string
+	checked io.Reader
+	err     error
+}
+
+func (l *limitedBody) Read(p []byte) (int, error) {
+	if l.checked == nil {
+		var b []byte
+		b, l.err = api.ReadRequest(l.path, l.ReadCloser)
+		l.checked = io.MultiReader(bytes.NewReader(b)) // frees b at its end
+	}
+	if l.err != nil {
+		return 0, l.err
+	}
+	return l.checked.Read(p)
 }

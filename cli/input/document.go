@@ -87,8 +87,8 @@ func (r *documentReader) document(root *yaml.Node) (*Document, error) {
 	if err != nil {
 		return nil, BadFile("%s: %v", r.name, err)
 	}
-	r.JSON, err = api.CompactDocument(r.name, document)
-	return r.Document, err
+	r.JSON = json.RawMessage(document)
+	return r.Document, api.CheckDocument(r.name, document)
 }
 
 // Explain adds the file name and the line number of the object, address or field to an error of

@@ -12,7 +12,7 @@ import (
 // parseJSON converts valid JSON to the nodes of the YAML library, so that both formats have the same rules and messages. The
 // library itself does not read all JSON.
 func parseJSON(name string, text []byte) (*yaml.Node, error) {
-	if _, err := api.CompactDocument(name, text); err != nil { // checks the limits
+	if err := api.CheckDocument(name, text); err != nil {
 		return nil, err
 	}
 	// documentReader names a repeated key with its line. Half of a surrogate pair becomes U+FFFD.
