@@ -74,7 +74,6 @@ func runAgent(cmd *cobra.Command, s *settings) error {
 	logLevel.Set(*parseLevel(s.level))
 	s.agent.Logger = newLogger(s.format, logLevel)
 	relaxTimers()
-	go limitMemory(ctx)
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var state serviceState

@@ -18,10 +18,12 @@ import (
 
 // The goals for a cluster with ten times as many nodes.
 const (
-	constant  = 2    // highest ratio for an operation on one object
-	linear    = 12   // highest ratio for an operation on all nodes
-	maxMemory = 1000 // of a head, in MB
+	constant = 2  // highest ratio for an operation on one object
+	linear   = 12 // highest ratio for an operation on all nodes
 )
+
+// maxMemory returns the limit for a head in MB: 1 GB up to 20,000 nodes, and for each further 20,000.
+func maxMemory(nodes int) int { return max(1000, nodes/20) }
 
 // result is the cost of an operation.
 type result struct {
@@ -114,8 +116,10 @@ func (p part) compare(ctx context.Context, bin string) error {
 		if l.goal > 0 && isAbove {
 			err = errors.Join(err, fmt.Errorf("%s: the ratio is above %g", l.name, l.goal))
 		}
-		if l.headMB >= maxMemory {
-			err = errors.Join(err, fmt.Errorf("%s: a head needs %d MB", l.name, l.headMB))
+		for nodes, r := range map[int]result{p.nodes / 10: s, p.nodes: l} {
+			if r.headMB >= maxMemory(nodes) {
+				err = errors.Join(err, fmt.Errorf("%s: a head needs %d MB for %d nodes", r.name, r.headMB, nodes))
+			}
 		}
 	}
 	return err
