@@ -38,11 +38,6 @@ func (c *Client) BMCFacts(ctx context.Context, nodes string) (map[string]invento
 	return fetch[map[string]inventory.BMCFacts](ctx, c, "GET", p("/v1/nodes/%s/bmc/facts", nodes), nil)
 }
 
-// AcceptCertificates pins certificates of BMCs. The map has SHA-256 fingerprints by the name of the node.
-func (c *Client) AcceptCertificates(ctx context.Context, certificates map[string]string) (Written, error) {
-	return c.AcceptBMCKeys(ctx, inventory.AcceptCertificates{Certificates: certificates})
-}
-
 // AcceptBMCKeys pins certificates and SSH host keys of BMCs.
 func (c *Client) AcceptBMCKeys(ctx context.Context, keys inventory.AcceptCertificates) (Written, error) {
 	return fetch[Written](ctx, c, "POST", "/v1/bmc-certificates", keys)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
@@ -151,7 +152,7 @@ func (s Site) bootRequest(n *inventory.Node) plan.Report {
 	} else if data, err := s.kernel(n, masked); err != nil {
 		r.Failed, r.Message = true, err.Error()
 	} else if n.Service {
-		r.Message = state.MessageService
+		r.Message = released.Service
 	} else if method.NoInstallerStarted(s.Inventory, n) {
 		r.CompleteInitrd = data.Version
 	}

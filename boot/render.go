@@ -98,12 +98,8 @@ func (s Site) identity(n *inventory.Node) *plan.Identity {
 	if s.isOutline {
 		return &plan.Identity{}
 	}
-	derived, _ := s.Inventory.Identity(n)
-	identity := &plan.Identity{MachineID: derived.MachineID}
-	for _, key := range derived.HostKeys {
-		identity.HostKeys = append(identity.HostKeys, plan.HostKey(key))
-	}
-	return identity
+	identity, _ := s.Inventory.Identity(n)
+	return &identity
 }
 
 // planBMC returns the configuration of the node's BMC, or nil if the group or the node does not want one.

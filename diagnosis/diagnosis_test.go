@@ -196,7 +196,7 @@ var scenes = []scene{
 	{rule: "disks-used-before", state: state.Failed, reports: refusedDisks(otherOwner + ". To permit this: luna node reinstall node001 --wipe --erase-others")},
 	{rule: "disks-installed", state: state.Failed, reports: refusedDisks("sda has a finished installation. To permit this: luna node reinstall node001")},
 	{rule: "disks-unsuitable", state: state.Failed, reports: refusedDisks("2 of 3 disks for / were found")},
-	{rule: "service-mode", document: `{"nodes": {"node001": {"service": true}}}`, reports: []inventory.Status{{Stage: inventory.StageRequest, Message: state.MessageService}}, state: state.Service},
+	{rule: "service-mode", document: `{"nodes": {"node001": {"service": true}}}`, reports: []inventory.Status{{Stage: inventory.StageRequest, Message: released.Service}}, state: state.Service},
 	{rule: "netboot", reports: startedMemtest, state: state.Netboot, selected: []string{"node001"}},
 	{rule: "netboot-permanent", document: `{"netboots": {"memtest": {}}, "nodes": {"node001": {"netboot": "memtest"}}}`, reports: startedMemtest, state: state.Netboot, selected: []string{"node001"}},
 	{rule: "netboot-failed", reports: failed(inventory.StageRequest, "netboot entry 'memtest' has failed"), state: state.Failed},

@@ -350,7 +350,7 @@ func waitsForInstaller(n *node) *match {
 		return nil
 	}
 	m := because(fmt.Sprintf("the machine received its boot script from head %s %s", n.status.Head, n.site.ago(n.status.Time)))
-	if n.status.Message == state.MessageKexec {
+	if n.status.Message == released.Kexec {
 		m = because("luna node redeploy began a kexec " + n.site.ago(n.status.Time) + ": some network cards work only after a reset")
 	} else if last, _ := n.step(); last.Type == api.EventFile {
 		m.evidence = append(m.evidence, n.site.describe(last))

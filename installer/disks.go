@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/installer/disks"
 	"github.com/clustervision/luna/installer/host"
 	"github.com/clustervision/luna/installer/script"
-	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/problem"
 )
@@ -35,8 +35,8 @@ func (in *Installer) confirmInstallation(ctx context.Context) error {
 		case time.Now().After(deadline):
 			return errors.New("the heads cannot record the installation, because they have no quorum: the node waits before its first write")
 		}
-		if err := wait.Sleep(ctx, min(in.cfg.Backoff, 2*time.Second)); err != nil {
-			return err
+		if sleep.For(ctx, min(in.cfg.Backoff, 2*time.Second)) != nil {
+			return context.Cause(ctx)
 		}
 		if p, _, err := in.heads.plan(ctx, in.version, "", planTimeout); err == nil {
 			in.plan = p

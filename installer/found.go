@@ -8,7 +8,7 @@ import (
 
 	"github.com/clustervision/luna/installer/bootloader"
 	"github.com/clustervision/luna/installer/system"
-	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/problem"
 )
@@ -33,8 +33,8 @@ func (in diskSteps) keepFound(ctx context.Context) error {
 	}
 	in.stage(plan.StageFound)
 	for deadline := time.Now().Add(recordTimeout); time.Now().Before(deadline); {
-		if err := wait.Sleep(ctx, min(in.cfg.Backoff, 2*time.Second)); err != nil {
-			return err
+		if sleep.For(ctx, min(in.cfg.Backoff, 2*time.Second)) != nil {
+			return context.Cause(ctx)
 		}
 		p, _, err := in.heads.plan(ctx, in.plan.ImageVersion, "", planTimeout)
 		if err == nil && (p.Disks == nil || p.Disks.Installed) {

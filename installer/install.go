@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/installer/host"
-	"github.com/clustervision/luna/installer/wait"
 	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -225,8 +225,8 @@ func (in *Installer) request(ctx context.Context) error {
 			return err
 		}
 		in.log.Warn("no head has a plan: trying again", "in", pause.String(), "err", err)
-		if err := wait.Sleep(ctx, pause); err != nil {
-			return err
+		if sleep.For(ctx, pause) != nil {
+			return context.Cause(ctx)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clustervision/luna/installer/host"
-	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/swarm"
 )
@@ -323,10 +323,10 @@ func TestCorruptArtifact(t *testing.T) {
 	defer watching.Wait()
 	watching.Go(func() {
 		// The second head is used for the corrupt piece of the first head.
-		for s.heads[1].times("artifacts") == asked && wait.Sleep(ctx, 5*time.Millisecond) == nil {
+		for s.heads[1].times("artifacts") == asked && sleep.For(ctx, 5*time.Millisecond) == nil {
 			continue
 		}
-		_ = wait.Sleep(ctx, 500*time.Millisecond) // time to do something wrong
+		_ = sleep.For(ctx, 500*time.Millisecond) // time to do something wrong
 		cancel(reason)
 	})
 	if err := in.Run(ctx); !errors.Is(err, reason) {

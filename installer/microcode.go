@@ -8,7 +8,7 @@ import (
 
 	"github.com/clustervision/luna/image/microcode"
 	"github.com/clustervision/luna/installer/host"
-	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -76,7 +76,7 @@ func (in *Installer) recordCPUs(ctx context.Context, found plan.Hardware) bool {
 	ctx, cancel := context.WithTimeout(ctx, min(recordTimeout, in.cfg.PlanTimeout))
 	defer cancel()
 	in.report(plan.Report{Stage: plan.StageRequest, Hardware: &found})
-	for wait.Sleep(ctx, min(in.cfg.Backoff, 2*time.Second)) == nil {
+	for sleep.For(ctx, min(in.cfg.Backoff, 2*time.Second)) == nil {
 		p, _, err := in.heads.plan(ctx, in.plan.ImageVersion, "", planTimeout)
 		if err == nil && microcode.Covers(p.Microcode, found.Microcode) {
 			return true

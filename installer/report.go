@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -82,7 +82,7 @@ func (r *reporter) run(ctx context.Context) {
 		}
 		failed = err != nil
 		r.sent(err == nil)
-		if err != nil && wait.Sleep(ctx, r.pause) != nil {
+		if err != nil && sleep.For(ctx, r.pause) != nil {
 			return
 		}
 	}

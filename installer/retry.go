@@ -8,9 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/installer/root"
+	"github.com/moby/sys/mountinfo"
+
 	"github.com/clustervision/luna/installer/script"
-	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/problem"
 )
@@ -41,7 +42,7 @@ type history []begunStep
 type begunStep struct {
 	done     bool
 	input    any               // see step.input
-	mounts   []root.Mount      // mounts on the target before the step
+	mounts   []*mountinfo.Info // mounts on the target before the step
 	problems []problem.Problem // errors that did not stop the step
 }
 
@@ -145,7 +146,7 @@ func (in *Installer) wait(ctx context.Context, r *retries) {
 	if r.transient() {
 		in.planned = false // the heads and the network may have changed
 		in.log.Info("trying again", "in", r.pause().String())
-		_ = wait.Sleep(ctx, r.pause())
+		_ = sleep.For(ctx, r.pause())
 		return
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -186,7 +187,7 @@ func (in *Installer) awaitChange(ctx context.Context) bool {
 	every := min(pollInterval, in.cfg.Backoff)
 	seen, repeated := "", time.Now()
 	// The nodes of a group often fail at the same time. A random interval spreads their requests.
-	for wait.Sleep(ctx, every/2+rand.N(every)) == nil {
+	for sleep.For(ctx, every/2+rand.N(every)) == nil {
 		if time.Since(repeated) > repeatInterval {
 			in.reporter.repeat()
 			repeated = time.Now()

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clustervision/luna/installer/nodetest"
-	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -99,7 +99,7 @@ func TestRetryShell(t *testing.T) {
 			t.Errorf("the shell has the environment %q", env)
 		}
 		if opened == 1 {
-			return wait.Sleep(ctx, minShellTime+50*time.Millisecond)
+			return sleep.For(ctx, minShellTime+50*time.Millisecond)
 		}
 		s.replan(func() { s.plan.PostScript = "" })
 		<-ctx.Done()

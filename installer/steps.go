@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/installer/system"
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/kernopts"
 	"github.com/clustervision/luna/plan/problem"
 )
 
@@ -111,7 +112,7 @@ func (in *installation) postScript(ctx context.Context) error {
 // mountRoot mounts the root file system of the node on the target.
 func (in *installation) mountRoot(ctx context.Context) error {
 	if in.plan.RootType == plan.RootTmpfs {
-		if err := in.host.MountTmpfs(plan.KernelOption(in.cfg.Boot.Options, "rootflags")); err != nil {
+		if err := in.host.MountTmpfs(kernopts.Value(in.cfg.Boot.Options, "rootflags")); err != nil {
 			return err
 		}
 	}
@@ -222,7 +223,7 @@ func (in *installation) finish(ctx context.Context) error {
 
 // checkStart fails if the hand-over to the operating system would fail.
 func (in *installation) checkStart(ctx context.Context) error {
-	if err := in.host.CheckStart(ctx, plan.KernelOption(in.cfg.Boot.Options, "init"), system.Init); err != nil {
+	if err := in.host.CheckStart(ctx, kernopts.Value(in.cfg.Boot.Options, "init"), system.Init); err != nil {
 		return &stageError{stage: plan.StageHandOver, err: fmt.Errorf("%s%w", released.NoInit.With(in.plan.OSImage), err)}
 	}
 	return nil

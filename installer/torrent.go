@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/problem"
 	"github.com/clustervision/luna/swarm"
@@ -94,7 +94,7 @@ func reach(ctx context.Context, heads []string, timeout time.Duration) error {
 				return conn.Close()
 			}
 		}
-		if time.Now().After(deadline) || wait.Sleep(ctx, time.Second/2) != nil {
+		if time.Now().After(deadline) || sleep.For(ctx, time.Second/2) != nil {
 			return fmt.Errorf("no head answers in its network (%w)", err)
 		}
 	}

@@ -13,22 +13,9 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
+
+	"github.com/clustervision/luna/plan"
 )
-
-// Identity distinguishes the installed system of a node from the systems of different nodes. An identity is derived
-// from the identity key of the cluster and the ID of the node. Every head computes the same identity, and nothing
-// is stored for each node. The identity remains the same after a reinstallation and after a rename.
-type Identity struct {
-	MachineID string    `json:"machine_id"` // 32 hex digits, for /etc/machine-id
-	HostKeys  []HostKey `json:"host_keys"`
-}
-
-// HostKey is a host key of the SSH server on a node.
-type HostKey struct {
-	Type    string `json:"type"`    // "ed25519" or "ecdsa": the file is ssh_host_TYPE_key
-	Private string `json:"private"` // PEM, in OpenSSH's format
-	Public  string `json:"public"`  // "ssh-ed25519 AAAA...", as in known_hosts
-}
 
 // NodeKey returns the key for the derivation of identities. Old state has no IdentityKey, so NodeKey derives the
 // key from the boot key. A command that changes the boot key must store NodeKey as IdentityKey.
@@ -61,9 +48,12 @@ func (inv *Inventory) HasIdentity(n *Node) bool {
 
 // Identity returns the identity of a node, including private keys. The result is false if the osimage has
 // KeepIdentity.
-func (inv *Inventory) Identity(n *Node) (Identity, bool) {
+//
+// An identity is derived from the identity key of the cluster and the ID of the node. Every head computes the same identity, and
+// nothing is stored for each node. The identity remains the same after a reinstallation and after a rename.
+func (inv *Inventory) Identity(n *Node) (plan.Identity, bool) {
 	if !inv.HasIdentity(n) {
-		return Identity{}, false
+		return plan.Identity{}, false
 	}
 	c, _ := inv.Cluster()
 	secret := c.Secrets.NodeKey()
@@ -72,20 +62,20 @@ func (inv *Inventory) Identity(n *Node) (Identity, bool) {
 	}
 	id := part("machine-id", 16)
 	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // machine-id(5): a UUID of version 4
-	return Identity{
+	return plan.Identity{
 		MachineID: hex.EncodeToString(id),
-		HostKeys:  []HostKey{ed25519Key(part("ed25519", ed25519.SeedSize)), ecdsaKey(part("ecdsa", 48))},
+		HostKeys:  []plan.HostKey{ed25519Key(part("ed25519", ed25519.SeedSize)), ecdsaKey(part("ecdsa", 48))},
 	}, true
 }
 
-func ed25519Key(seed []byte) HostKey {
+func ed25519Key(seed []byte) plan.HostKey {
 	private := ed25519.NewKeyFromSeed(seed)
 	public := private.Public().(ed25519.PublicKey)
 	return hostKey("ed25519", "ssh-ed25519", fields(public), fields(public, private))
 }
 
 // ecdsaKey derives a key on the curve P-256, which systems in FIPS mode need.
-func ecdsaKey(seed []byte) HostKey {
+func ecdsaKey(seed []byte) plan.HostKey {
 	curve := elliptic.P256()
 	// FIPS 186-5 A.2.1: with 128 bits more than the order has, the remainder is not biased.
 	most := new(big.Int).Sub(curve.Params().N, big.NewInt(1))
@@ -119,14 +109,14 @@ func fields(all ...[]byte) []byte {
 
 // hostKey encodes a key pair in the format of OpenSSH (PROTOCOL.key in the source of OpenSSH). The encoding is
 // deterministic.
-func hostKey(file, algorithm string, public, private []byte) HostKey {
+func hostKey(file, algorithm string, public, private []byte) plan.HostKey {
 	blob := slices.Concat(fields([]byte(algorithm)), public)
 	secret := slices.Concat(make([]byte, 8), fields([]byte(algorithm)), private, fields(nil)) // check numbers, key, no comment
 	for i := byte(1); len(secret)%8 != 0; i++ {
 		secret = append(secret, i)
 	}
 	text := slices.Concat([]byte("openssh-key-v1\x00"), fields([]byte("none"), []byte("none"), nil), []byte{0, 0, 0, 1}, fields(blob, secret))
-	return HostKey{
+	return plan.HostKey{
 		Type:    file,
 		Private: string(pem.EncodeToMemory(&pem.Block{Type: "OPENSSH PRIVATE KEY", Bytes: text})),
 		Public:  algorithm + " " + base64.StdEncoding.EncodeToString(blob),

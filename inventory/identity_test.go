@@ -6,10 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/clustervision/luna/plan"
 )
 
 // identityOf returns the identity of a node in a cluster with the given secrets.
-func identityOf(t *testing.T, secrets Secrets, node ID, keep bool) (Identity, bool) {
+func identityOf(t *testing.T, secrets Secrets, node ID, keep bool) (plan.Identity, bool) {
 	t.Helper()
 	tx := Empty().Begin()
 	tx.Put(&Cluster{Secrets: secrets})

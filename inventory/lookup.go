@@ -252,14 +252,6 @@ func (inv *Inventory) FinishedBoots(node ID) uint64 {
 	return 0
 }
 
-// SkipBoots sets the number of finished installations for a node without a status. Boot tokens with a lower number
-// become invalid.
-func (tx *Tx) SkipBoots(node ID, finished uint64) {
-	s := tx.StoredStatus(node)
-	s.FinishedBoots = finished
-	tx.Put(&s)
-}
-
 // ForgetStatus deletes the status of a deleted node.
 func (tx *Tx) ForgetStatus(node ID) {
 	if s, ok := get[Status](&tx.Inventory, tStatus, "id", idKey(node)); ok {

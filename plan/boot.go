@@ -3,8 +3,6 @@ package plan
 import (
 	"regexp"
 	"strconv"
-
-	"github.com/clustervision/luna/plan/kernopts"
 )
 
 // TokenFile is the path of the boot token in the initrd.
@@ -24,6 +22,3 @@ func InstallerFormat(text []byte) (format int) {
 	}
 	return format
 }
-
-// KernelOption returns the value of an option in a kernel command line, or "". The last value counts, as in the kernel.
-func KernelOption(line, name string) string { return kernopts.Value(line, name) }

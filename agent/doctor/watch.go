@@ -97,13 +97,8 @@ func missingRoutes(inv *inventory.Inventory, self *inventory.Head) (list []resul
 	return list
 }
 
-// Conflicts asks the wires of the local head who has the addresses of the head and of the nodes. The results have the form of the
-// warnings in the status.
-func (d *Doctor) Conflicts(ctx context.Context, nodes []string) (warnings []string) {
-	return append(warnings, finding.Texts(d.ConflictFindings(ctx, nodes))...)
-}
-
-// ConflictFindings is Conflicts with the codes.
+// ConflictFindings asks the wires of the local head who has the addresses of the head and of the nodes. The results have the form of
+// the warnings in the status.
 func (d *Doctor) ConflictFindings(ctx context.Context, nodes []string) (warnings []finding.Warning) {
 	inv := d.mesh.Present()
 	self, ok := d.self(inv)

@@ -111,7 +111,7 @@ func reloadBIND(ctx context.Context) []string {
 // DHCPConfig returns the inventory as a configuration of ISC's dhcpd.
 func (e *Exporter) DHCPConfig(failover bool) (api.Exported, error) {
 	out := api.Exported{Files: []api.ExportedFile{}, Notices: []string{}}
-	files, err := dhcp.ExportDHCPDFor(e.mesh.View(), failover, devices())
+	files, err := dhcp.ExportDHCPD(e.mesh.View(), failover, devices())
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		out.Files = append(out.Files, api.ExportedFile{Path: name, Content: files[name]})
 	}

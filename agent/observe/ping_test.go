@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -124,7 +124,7 @@ func TestPingTargets(t *testing.T) {
 		{inventory.Status{Stage: plan.StageSuccess}, true},
 		{inventory.Status{Stage: "job.ready"}, true},
 		{inventory.Status{Stage: inventory.StageRequest, Message: inventory.MessageLocalBoot}, true},
-		{inventory.Status{Stage: inventory.StageRequest, Message: state.MessageService}, false},
+		{inventory.Status{Stage: inventory.StageRequest, Message: released.Service}, false},
 		{inventory.Status{Stage: inventory.StageAddress}, false},
 		{inventory.Status{Stage: plan.StageUnpack}, false},
 		{inventory.Status{Stage: plan.StagePostScript, Failed: true}, false},

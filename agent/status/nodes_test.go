@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
@@ -101,7 +102,7 @@ func TestReviewNodes(t *testing.T) {
 			state: state.Booted,
 		},
 		"service mode": {
-			node: inventory.Node{NodeSettings: inventory.NodeSettings{Service: true}}, status: &status{Stage: inventory.StageRequest, Message: state.MessageService, Time: reviewed.Add(99 * ago)},
+			node: inventory.Node{NodeSettings: inventory.NodeSettings{Service: true}}, status: &status{Stage: inventory.StageRequest, Message: released.Service, Time: reviewed.Add(99 * ago)},
 			state: state.Service,
 		},
 	} {

@@ -35,13 +35,10 @@ const (
 // The files contain permanent boot tickets, which give access to the secrets of nodes: only root may read the files.
 // Machines without a reservation get no ticket and cannot boot. The files contain no leases, and must be exported
 // again after each change of the inventory.
-func ExportDHCPD(inv *inventory.Inventory, failover bool) (files map[string]string, err error) {
-	return ExportDHCPDFor(inv, failover, nil)
-}
-
-// ExportDHCPDFor is ExportDHCPD for a site in which several networks can share a wire. devices has the addresses of each
-// network device of a head. The networks of one device become a shared network.
-func ExportDHCPDFor(inv *inventory.Inventory, failover bool, devices [][]netip.Addr) (files map[string]string, err error) {
+//
+// Several networks can share a wire. devices has the addresses of each network device of a head. The networks of one device
+// become a shared network.
+func ExportDHCPD(inv *inventory.Inventory, failover bool, devices [][]netip.Addr) (files map[string]string, err error) {
 	peers := map[string]dhcpdPeer{PrimaryFile: {}}
 	if failover {
 		a, b, err := failoverPair(inv)

@@ -112,7 +112,7 @@ func TestExportDHCPD(t *testing.T) {
 		"dhcpd-clusterip": {exportFixture("10.30.0.253, 10.99.0.1"), true, []string{SecondaryFile, PrimaryFile}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			files, err := ExportDHCPD(test.inv, test.failover)
+			files, err := ExportDHCPD(test.inv, test.failover, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -152,7 +152,7 @@ func TestExportDHCPDRefuses(t *testing.T) {
 		"IPv6, failover":       {exportFixture("fd00::1,fd00::2"), true, "needs the IPv4 addresses of two servers"},
 		"no address":           {exportFixture("10.30.0.251,h2"), true, "'h2' is not an address"},
 	} {
-		files, err := ExportDHCPD(test.inv, test.failover)
+		files, err := ExportDHCPD(test.inv, test.failover, nil)
 		if !errors.Is(err, inventory.ErrRefused) || !strings.Contains(fmt.Sprint(err), test.want) || len(files) > 0 {
 			t.Errorf("%s: got %v, %d files, want %q", name, err, len(files), test.want)
 		}
@@ -165,7 +165,7 @@ func TestExportMatchesServer(t *testing.T) {
 	program := dhcpd(t)
 	segment(t)
 	inv := exportFixture("")
-	files, err := ExportDHCPD(inv, false)
+	files, err := ExportDHCPD(inv, false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

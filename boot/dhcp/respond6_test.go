@@ -244,7 +244,7 @@ func TestRetired6(t *testing.T) {
 }
 
 func TestExportWithoutIPv6(t *testing.T) {
-	files, err := ExportDHCPD(fixture6().Commit(1), false)
+	files, err := ExportDHCPD(fixture6().Commit(1), false, nil)
 	if err != nil || strings.Contains(files[PrimaryFile], "fd00") {
 		t.Errorf("want only the IPv4 networks, got %v:\n%s", err, files[PrimaryFile])
 	}

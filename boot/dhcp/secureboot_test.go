@@ -60,7 +60,7 @@ func TestShim(t *testing.T) {
 func TestExportWithShim(t *testing.T) {
 	program := dhcpd(t)
 	segment(t)
-	files, err := ExportDHCPD(signedFixture(), false)
+	files, err := ExportDHCPD(signedFixture(), false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -192,7 +192,7 @@ func TestExportOfSharedNetworks(t *testing.T) {
 	address(t, "machine", "192.0.2.9/24")
 	address(t, "machine", "192.0.2.10/24")
 	s := sharedState("bmc")
-	files, err := ExportDHCPDFor(s.inv, false, [][]netip.Addr{s.addresses})
+	files, err := ExportDHCPD(s.inv, false, [][]netip.Addr{s.addresses})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/kernopts"
 )
 
 // The initrds that a node can load.
@@ -152,7 +153,7 @@ func optionForComplete(options string) string {
 		}
 	}
 	// The kernel numbers the interfaces of all cards. With a single driver, the numbers would change.
-	if plan.KernelOption(options, "net.ifnames") == "0" {
+	if kernopts.Value(options, "net.ifnames") == "0" {
 		return "net.ifnames=0"
 	}
 	return ""
@@ -171,7 +172,7 @@ func NoInstallerStarted(inv *inventory.Inventory, n *inventory.Node) bool {
 
 // WantsFIPS reports whether the kernel options of an osimage select the FIPS mode.
 func WantsFIPS(image inventory.OSImageSettings) bool {
-	value := plan.KernelOption(image.KernOpts, "fips")
+	value := kernopts.Value(image.KernOpts, "fips")
 	return value != "" && value != "0"
 }
 

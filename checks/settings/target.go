@@ -6,7 +6,7 @@ import (
 
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/kernopts"
 )
 
 // This file has the rules that compare settings with an image version.
@@ -62,7 +62,7 @@ func bootingAlike(nodes []*inventory.Node) (sets [][]*inventory.Node) {
 		if n.LocalBoot {
 			continue
 		}
-		key := needs{group: n.Group, fips: plan.KernelOption(n.KernOpts, "fips"), service: n.Service}
+		key := needs{group: n.Group, fips: kernopts.Value(n.KernOpts, "fips"), service: n.Service}
 		if n.Version != nil {
 			key.pin = *n.Version
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/state"
-	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/kernopts"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
@@ -196,7 +196,7 @@ func (r *Remote) Kexec(ctx context.Context, d api.Deployment) error {
 		if err != nil {
 			return err
 		}
-		initrd, err := r.file(ctx, k.Version, "initrd", card, plan.KernelOption(k.Args, microcode.Option))
+		initrd, err := r.file(ctx, k.Version, "initrd", card, kernopts.Value(k.Args, microcode.Option))
 		if err != nil {
 			return err
 		}

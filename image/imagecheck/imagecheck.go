@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/image/kmod"
-	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/kernopts"
 	"github.com/clustervision/luna/plan/netconf"
 )
 
@@ -70,7 +70,7 @@ type checker struct {
 }
 
 // option returns the last value of a kernel option, or "".
-func (c checker) option(name string) string { return plan.KernelOption(c.KernelOptions, name) }
+func (c checker) option(name string) string { return kernopts.Value(c.KernelOptions, name) }
 
 // initPath returns the path of the first program of a node.
 func (c checker) initPath() string {

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/kernopts"
 )
 
 const (
@@ -89,7 +89,7 @@ func install(arguments []string, cmdline string) error {
 	cmd := exec.Command(installerPath, arguments...)
 	cmd.Env = append(os.Environ(), "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "NEWROOT="+newRoot)
 	cmd.Stdin, cmd.Stdout = os.Stdin, os.Stdout
-	if name := plan.KernelOption(cmdline, "luna.ctty"); name != "" {
+	if name := kernopts.Value(cmdline, "luna.ctty"); name != "" {
 		if terminal, err := os.OpenFile("/dev/"+filepath.Base(name), os.O_WRONLY|unix.O_NOCTTY, 0); err == nil {
 			defer terminal.Close()
 			cmd.Stdout = io.MultiWriter(console{os.Stdout}, console{terminal})
@@ -115,7 +115,7 @@ func start(cmdline string) error {
 			return fmt.Errorf("move %s: %w", m.path, err)
 		}
 	}
-	programs := []string{plan.KernelOption(cmdline, "init"), "/sbin/init"}
+	programs := []string{kernopts.Value(cmdline, "init"), "/sbin/init"}
 	if _, err := os.Lstat(newRoot + "/etc/initrd-release"); err == nil {
 		programs = []string{"/init"} // the complete initrd
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/clustervision/luna/installer/script"
 	"github.com/clustervision/luna/installer/tree"
 	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -120,7 +121,7 @@ func (b bmcSetup) callWithInput(ctx context.Context, input string, args ...strin
 		if errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) {
 			return "", errors.New("ipmitool is not in the initrd: install ipmitool in the osimage and build the osimage again")
 		}
-		if err == nil || isFinal(out, err) || try == 3 || wait.Sleep(ctx, b.pause) != nil {
+		if err == nil || isFinal(out, err) || try == 3 || sleep.For(ctx, b.pause) != nil {
 			return out, err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -64,7 +64,7 @@ func (b bmcSetup) ensure(ctx context.Context, read func() (values, error), setti
 			return changed, unverified
 		}
 		if round > 0 {
-			_ = wait.Sleep(ctx, b.pause) // after the end of ctx, read fails
+			_ = sleep.For(ctx, b.pause) // after the end of ctx, read fails
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -61,8 +61,8 @@ func (m Machine) Check(ctx context.Context, p plan.Disks, rootSize int64) (*Layo
 		if !isIncomplete && time.Since(changed) >= m.Quiet || time.Since(start) >= m.Late {
 			return layout, result
 		}
-		if err := wait.Sleep(ctx, min(m.Quiet/3, time.Second)); err != nil {
-			return nil, err
+		if sleep.For(ctx, min(m.Quiet/3, time.Second)) != nil {
+			return nil, context.Cause(ctx)
 		}
 	}
 }

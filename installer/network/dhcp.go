@@ -18,6 +18,7 @@ import (
 
 	"github.com/clustervision/luna/installer/wait"
 	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // lease is an address from a DHCP server.
@@ -39,7 +40,7 @@ func (n *Network) hold(ctx context.Context, link netlink.Link, l lease) (Interfa
 	}
 	ctx, n.release = context.WithCancel(ctx)
 	go func() {
-		for pause := l.ends / 2; wait.Sleep(ctx, pause) == nil; {
+		for pause := l.ends / 2; sleep.For(ctx, pause) == nil; {
 			renewed, err := requestLease(ctx, got.Name)
 			if err != nil {
 				n.log.Warn("cannot renew the lease", "interface", got.Name, "addr", l.addr, "err", err)
@@ -65,7 +66,7 @@ func (n *Network) askDHCP(ctx context.Context, name string) (lease, error) {
 		if err == nil {
 			return l, nil
 		}
-		if wait.Sleep(ctx, n.poll) != nil {
+		if sleep.For(ctx, n.poll) != nil {
 			return l, fmt.Errorf("%s: no address by DHCP within %s: %w", name, n.dhcp, err)
 		}
 	}

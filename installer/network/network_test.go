@@ -16,7 +16,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/clustervision/luna/installer/nodetest"
-	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // serveDHCP answers on head0, but ignores the first packets, like a switch with spanning tree.
@@ -67,7 +67,7 @@ func TestNetworkStatic(t *testing.T) {
 	late := make(chan struct{})
 	go func() {
 		defer close(late)
-		_ = wait.Sleep(ctx, 100*time.Millisecond)
+		_ = sleep.For(ctx, 100*time.Millisecond)
 		nodetest.Cable(t)
 	}()
 	got, err := n.Up(ctx)
@@ -121,7 +121,7 @@ func TestNetworkDHCP(t *testing.T) {
 		}
 		if tt.mac != nil {
 			for before := heard.Load(); heard.Load() == before; {
-				if err := wait.Sleep(ctx, n.poll); err != nil {
+				if err := sleep.For(ctx, n.poll); err != nil {
 					t.Fatalf("%s: the lease of 4 s is not renewed: %v", tt.name, err)
 				}
 			}

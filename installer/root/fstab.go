@@ -1,6 +1,7 @@
 package root
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +10,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/moby/sys/mountinfo"
 
 	"github.com/clustervision/luna/installer/tree"
 	"github.com/clustervision/luna/plan/bootfiles"
@@ -44,13 +47,13 @@ func (t *Target) WriteFstab() error {
 	}
 	visible := map[string]int{} // if several file systems have the same mount point, only the last one is visible
 	for i, m := range mounted {
-		visible[m.point] = i
+		visible[m.Mountpoint] = i
 	}
 	if i, ok := visible[t.Path]; !ok || !onDevice(mounted[i]) {
 		return nil
 	}
 	for i, m := range mounted {
-		if e, ok := t.entry(m); ok && visible[m.point] == i {
+		if e, ok := t.entry(m); ok && visible[m.Mountpoint] == i {
 			t.persist(e)
 		}
 	}
@@ -94,20 +97,21 @@ func mergeFstab(text string, entries []fstabEntry) string {
 }
 
 // onDevice reports whether a file system is on a disk of the machine.
-func onDevice(m Mount) bool { return strings.HasPrefix(m.source, "/dev/") }
+func onDevice(m *mountinfo.Info) bool { return strings.HasPrefix(m.Source, "/dev/") }
 
 // entry returns the fstab entry of a mount. It returns false for bind mounts and for file systems without a
 // disk.
-func (t *Target) entry(m Mount) (fstabEntry, bool) {
-	e := fstabEntry{source: m.source, point: path.Clean("/" + strings.TrimPrefix(m.point, t.Path)), fstype: m.fstype}
+func (t *Target) entry(m *mountinfo.Info) (fstabEntry, bool) {
+	e := fstabEntry{source: m.Source, point: path.Clean("/" + strings.TrimPrefix(m.Mountpoint, t.Path)), fstype: m.FSType}
 	var options []string
-	for _, o := range m.options {
+	for _, o := range strings.Split(m.Options, ",") {
 		switch o {
 		case "ro", "noatime", "nodiratime", "strictatime", "lazytime", "sync", "dirsync", "nosuid", "nodev", "noexec":
 			options = append(options, o)
 		}
 	}
-	for _, o := range m.super {
+	super := strings.Split(bootfiles.Unescape(m.VFSOptions), ",")
+	for _, o := range super {
 		name, _, _ := strings.Cut(o, "=")
 		switch name {
 		case "subvol", "compress", "discard", "data", "usrquota", "grpquota", "prjquota", "uquota", "gquota", "pquota", "usrjquota", "grpjquota", "jqfmt":
@@ -115,33 +119,30 @@ func (t *Target) entry(m Mount) (fstabEntry, bool) {
 		}
 	}
 	switch {
-	case m.fstype == "nfs" || m.fstype == "nfs4":
+	case m.FSType == "nfs" || m.FSType == "nfs4":
 		options = append(options, "_netdev")
 	case !onDevice(m):
 		return e, false
-	case m.fstype == "btrfs":
-		if !slices.Contains(m.super, "subvol="+m.root) {
+	case m.FSType == "btrfs":
+		if !slices.Contains(super, "subvol="+m.Root) {
 			return e, false // a bind mount of a directory
 		}
-	case m.root != "/":
+	case m.Root != "/":
 		return e, false
 	}
-	if m.fstype == "vfat" {
+	if m.FSType == "vfat" {
 		options = append(options, "umask=0077") // the EFI system partition has the random seed of the boot loader
 	}
 	if onDevice(m) {
-		e.source = deviceID(m.source)
-		if m.fstype != "xfs" && m.fstype != "btrfs" { // not checked at boot
+		e.source = deviceID(m.Source)
+		if m.FSType != "xfs" && m.FSType != "btrfs" { // not checked at boot
 			e.pass = 2
 			if e.point == "/" {
 				e.pass = 1
 			}
 		}
 	}
-	e.options = strings.Join(options, ",")
-	if e.options == "" {
-		e.options = "defaults"
-	}
+	e.options = cmp.Or(strings.Join(options, ","), "defaults")
 	return e, true
 }
 
@@ -206,10 +207,11 @@ func (t *Target) OwnFileSystems() (points []string, onDisk bool, _ error) {
 	mounted, err := t.Mounts()
 	points = []string{"/"}
 	for _, m := range mounted {
-		point := path.Clean("/" + strings.TrimPrefix(m.point, t.Path))
+		point := path.Clean("/" + strings.TrimPrefix(m.Mountpoint, t.Path))
+		takesLabels := onDevice(m) && m.FSType != "vfat" && !slices.Contains(strings.Split(m.Options, ","), "ro")
 		if point == "/" {
 			onDisk = onDevice(m)
-		} else if onDevice(m) && m.fstype != "vfat" && !slices.Contains(m.options, "ro") && !slices.Contains(points, point) && !slices.Contains(t.Preserved, point) {
+		} else if takesLabels && !slices.Contains(points, point) && !slices.Contains(t.Preserved, point) {
 			points = append(points, point)
 		}
 	}

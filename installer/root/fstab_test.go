@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/moby/sys/mountinfo"
+
 	"github.com/clustervision/luna/installer/nodetest"
 )
 
@@ -50,20 +52,20 @@ func TestFstabEntries(t *testing.T) {
 	t.Parallel()
 	tg := &Target{Path: "/sysroot"}
 	for _, c := range []struct {
-		mount Mount
+		mount *mountinfo.Info
 		want  string
 	}{
-		{Mount{point: "/sysroot", root: "/", fstype: "ext4", source: "/dev/x1", options: []string{"rw", "relatime"}, super: []string{"rw"}}, "/dev/x1 / ext4 defaults 0 1\n"},
-		{Mount{point: "/sysroot", root: "/", fstype: "xfs", source: "/dev/x1", options: []string{"rw", "noatime"}, super: []string{"rw", "attr2", "prjquota"}}, "/dev/x1 / xfs noatime,prjquota 0 0\n"},
-		{Mount{point: "/sysroot/boot/efi", root: "/", fstype: "vfat", source: "/dev/x2", options: []string{"rw"}, super: []string{"rw", "fmask=0022"}}, "/dev/x2 /boot/efi vfat umask=0077 0 2\n"},
-		{Mount{point: "/sysroot/my data", root: "/", fstype: "ext4", source: "/dev/mapper/vg-data", options: []string{"rw", "nosuid"}}, `/dev/mapper/vg-data /my\040data ext4 nosuid 0 2` + "\n"},
-		{Mount{point: "/sysroot/home", root: "/@home", fstype: "btrfs", source: "/dev/x3", super: []string{"rw", "compress=zstd:3", "subvolid=257", "subvol=/@home"}}, "/dev/x3 /home btrfs compress=zstd:3,subvol=/@home 0 0\n"},
-		{Mount{point: "/sysroot/srv", root: "/@home/srv", fstype: "btrfs", source: "/dev/x3", super: []string{"subvol=/@home"}}, ""},
-		{Mount{point: "/sysroot/srv", root: "/srv", fstype: "ext4", source: "/dev/x3"}, ""},
-		{Mount{point: "/sysroot/proc", root: "/", fstype: "proc", source: "proc"}, ""},
-		{Mount{point: "/sysroot/dev", root: "/", fstype: "devtmpfs", source: "devtmpfs"}, ""},
-		{Mount{point: "/sysroot/tmp", root: "/", fstype: "tmpfs", source: "tmpfs"}, ""},
-		{Mount{point: "/sysroot/home", root: "/", fstype: "nfs4", source: "head:/home", options: []string{"rw"}}, "head:/home /home nfs4 _netdev 0 0\n"},
+		{&mountinfo.Info{Mountpoint: "/sysroot", Root: "/", FSType: "ext4", Source: "/dev/x1", Options: "rw,relatime", VFSOptions: "rw"}, "/dev/x1 / ext4 defaults 0 1\n"},
+		{&mountinfo.Info{Mountpoint: "/sysroot", Root: "/", FSType: "xfs", Source: "/dev/x1", Options: "rw,noatime", VFSOptions: "rw,attr2,prjquota"}, "/dev/x1 / xfs noatime,prjquota 0 0\n"},
+		{&mountinfo.Info{Mountpoint: "/sysroot/boot/efi", Root: "/", FSType: "vfat", Source: "/dev/x2", Options: "rw", VFSOptions: "rw,fmask=0022"}, "/dev/x2 /boot/efi vfat umask=0077 0 2\n"},
+		{&mountinfo.Info{Mountpoint: "/sysroot/my data", Root: "/", FSType: "ext4", Source: "/dev/mapper/vg-data", Options: "rw,nosuid"}, `/dev/mapper/vg-data /my\040data ext4 nosuid 0 2` + "\n"},
+		{&mountinfo.Info{Mountpoint: "/sysroot/home", Root: "/@home", FSType: "btrfs", Source: "/dev/x3", VFSOptions: "rw,compress=zstd:3,subvolid=257,subvol=/@home"}, "/dev/x3 /home btrfs compress=zstd:3,subvol=/@home 0 0\n"},
+		{&mountinfo.Info{Mountpoint: "/sysroot/srv", Root: "/@home/srv", FSType: "btrfs", Source: "/dev/x3", VFSOptions: "subvol=/@home"}, ""},
+		{&mountinfo.Info{Mountpoint: "/sysroot/srv", Root: "/srv", FSType: "ext4", Source: "/dev/x3"}, ""},
+		{&mountinfo.Info{Mountpoint: "/sysroot/proc", Root: "/", FSType: "proc", Source: "proc"}, ""},
+		{&mountinfo.Info{Mountpoint: "/sysroot/dev", Root: "/", FSType: "devtmpfs", Source: "devtmpfs"}, ""},
+		{&mountinfo.Info{Mountpoint: "/sysroot/tmp", Root: "/", FSType: "tmpfs", Source: "tmpfs"}, ""},
+		{&mountinfo.Info{Mountpoint: "/sysroot/home", Root: "/", FSType: "nfs4", Source: "head:/home", Options: "rw"}, "head:/home /home nfs4 _netdev 0 0\n"},
 	} {
 		got := ""
 		if e, ok := tg.entry(c.mount); ok {

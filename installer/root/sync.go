@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -21,14 +20,15 @@ func (t *Target) Settle() error {
 		return err
 	}
 	var errs []error
-	done := map[string]bool{}
+	done := map[[2]int]bool{}
 	for _, m := range mounted {
-		if done[m.dev] || !strings.HasPrefix(m.source, "/dev/") {
+		device := [2]int{m.Major, m.Minor}
+		if done[device] || !onDevice(m) {
 			continue
 		}
-		done[m.dev] = true
-		if err := flush(m.point); err != nil {
-			errs = append(errs, fmt.Errorf("sync %s: %w", m.point, err))
+		done[device] = true
+		if err := flush(m.Mountpoint); err != nil {
+			errs = append(errs, fmt.Errorf("sync %s: %w", m.Mountpoint, err))
 		}
 	}
 	return errors.Join(errs...)

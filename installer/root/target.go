@@ -7,13 +7,11 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/internal/released"
-	"github.com/clustervision/luna/plan/bootfiles"
 )
 
 const mib = 1 << 20
@@ -36,20 +34,12 @@ type Target struct {
 	swapBefore []swap // active at the start of the installer
 }
 
-// Mount is a line of /proc/self/mountinfo.
-type Mount struct {
-	id     int
-	dev    string // major:minor
-	point  string
-	root   string // the mounted directory of the file system
-	fstype string
-	source string
-
-	options, super []string // of the mount, and of the file system
+// isAmong reports whether a list has the mount. The options may differ.
+func isAmong(all []*mountinfo.Info, m *mountinfo.Info) bool {
+	return slices.ContainsFunc(all, func(o *mountinfo.Info) bool {
+		return m.ID == o.ID && m.Major == o.Major && m.Minor == o.Minor && m.Mountpoint == o.Mountpoint
+	})
 }
-
-// same reports whether two lines describe the same mount. The options may differ.
-func (m Mount) same(o Mount) bool { return m.id == o.id && m.dev == o.dev && m.point == o.point }
 
 // New returns the target in a directory. spare is a directory for the artifact if the target has too little space.
 func New(path, spare string, log *slog.Logger) (*Target, error) {
@@ -64,19 +54,12 @@ func New(path, spare string, log *slog.Logger) (*Target, error) {
 }
 
 // Mounts returns the file systems mounted in the target, in the order of mounting.
-func (t *Target) Mounts() ([]Mount, error) {
+func (t *Target) Mounts() ([]*mountinfo.Info, error) {
 	all, err := mountinfo.GetMounts(mountinfo.PrefixFilter(t.Path))
 	if err != nil {
 		return nil, fmt.Errorf("list mounts: %w", err)
 	}
-	var found []Mount
-	for _, m := range all {
-		found = append(found, Mount{
-			id: m.ID, dev: fmt.Sprint(m.Major, ":", m.Minor), point: m.Mountpoint, root: m.Root, fstype: m.FSType, source: m.Source,
-			options: strings.Split(m.Options, ","), super: strings.Split(bootfiles.Unescape(m.VFSOptions), ","),
-		})
-	}
-	return found, nil
+	return all, nil
 }
 
 // ForgetMounts deactivates the swap of the partscript, so that the next attempt can partition the disk.
@@ -89,26 +72,26 @@ func (t *Target) ForgetMounts() {
 
 // Restore removes all mounts except those in want, and reports whether all mounts in want exist. A busy file
 // system is detached.
-func (t *Target) Restore(want []Mount) (complete bool, err error) {
+func (t *Target) Restore(want []*mountinfo.Info) (complete bool, err error) {
 	now, err := t.Mounts()
 	if err != nil {
 		return false, err
 	}
 	var errs []error
 	for _, m := range slices.Backward(now) {
-		if slices.ContainsFunc(want, m.same) {
+		if isAmong(want, m) {
 			continue
 		}
-		err := unix.Unmount(m.point, unix.UMOUNT_NOFOLLOW)
+		err := unix.Unmount(m.Mountpoint, unix.UMOUNT_NOFOLLOW)
 		if errors.Is(err, unix.EBUSY) {
-			t.log.Warn("detaching a busy mount", "mount", m.point)
-			err = unix.Unmount(m.point, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW)
+			t.log.Warn("detaching a busy mount", "mount", m.Mountpoint)
+			err = unix.Unmount(m.Mountpoint, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW)
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("unmount %s: %w", m.point, err))
+			errs = append(errs, fmt.Errorf("unmount %s: %w", m.Mountpoint, err))
 		}
 	}
-	missing := slices.ContainsFunc(want, func(m Mount) bool { return !slices.ContainsFunc(now, m.same) })
+	missing := slices.ContainsFunc(want, func(m *mountinfo.Info) bool { return !isAmong(now, m) })
 	return !missing, errors.Join(errs...)
 }
 
@@ -119,8 +102,8 @@ func (t *Target) mounted() (fstype string, err error) {
 		return "", err
 	}
 	for _, m := range slices.Backward(all) { // only the last mount is visible
-		if m.point == t.Path {
-			return m.fstype, nil
+		if m.Mountpoint == t.Path {
+			return m.FSType, nil
 		}
 	}
 	return "", nil

@@ -18,6 +18,7 @@ import (
 	"github.com/clustervision/luna/installer/network"
 	"github.com/clustervision/luna/installer/nodetest"
 	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -143,7 +144,7 @@ func advertise(t *testing.T, port string) {
 	go func() {
 		defer close(done)
 		defer unix.Close(fd)
-		for wait.Sleep(t.Context(), 50*time.Millisecond) == nil {
+		for sleep.For(t.Context(), 50*time.Millisecond) == nil {
 			_ = unix.Sendto(fd, packet, 0, allNodes) // fails while the card has no link
 		}
 	}()

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/installer/tree"
-	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/plan/kernopts"
 )
 
 // When the first policy is loaded, the kernel gives all files of a tmpfs the same label. So labels in the image do not help a
@@ -41,10 +41,10 @@ func ReadSELinux(dir, kernelOptions string) SELinux {
 	}
 	mode := strings.ToLower(values["SELINUX"])
 	s := SELinux{dir: dir, Enforcing: strings.HasPrefix(mode, "enforcing")}
-	if plan.KernelOption(kernelOptions, "selinux") == "0" || !s.Enforcing && !strings.HasPrefix(mode, "permissive") {
+	if kernopts.Value(kernelOptions, "selinux") == "0" || !s.Enforcing && !strings.HasPrefix(mode, "permissive") {
 		return SELinux{}
 	}
-	if option := plan.KernelOption(kernelOptions, "enforcing"); option != "" {
+	if option := kernopts.Value(kernelOptions, "enforcing"); option != "" {
 		s.Enforcing = option != "0"
 	}
 	s.policy = cmp.Or(values["SELINUXTYPE"], "targeted")

@@ -1,9 +1,11 @@
-// Package wait pauses and polls until a context ends.
+// Package wait polls until a condition holds.
 package wait
 
 import (
 	"context"
 	"time"
+
+	"github.com/clustervision/luna/internal/sleep"
 )
 
 // For calls ready at each interval until ready returns true. After the timeout For returns false.
@@ -15,20 +17,8 @@ func For(ctx context.Context, timeout, interval time.Duration, ready func() (boo
 		if time.Now().After(deadline) {
 			return false, nil
 		}
-		if err := Sleep(ctx, interval); err != nil {
-			return false, err
+		if sleep.For(ctx, interval) != nil {
+			return false, context.Cause(ctx)
 		}
-	}
-}
-
-// Sleep waits for d. If ctx ends before, Sleep returns the cause.
-func Sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
 }

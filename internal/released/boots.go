@@ -8,8 +8,8 @@ import "strings"
 // The messages of a boot that does not start the installer in the usual way. The state machine compares them.
 const (
 	LocalBoot = "boots from its own disk"
-	Service   = "starts a shell instead of an installation"
-	Kexec     = "starts its kernel by kexec"
+	Service   = "starts a shell instead of an installation" // a node in service mode
+	Kexec     = "starts its kernel by kexec"                // the running system starts the next kernel
 
 	StartsEntry = "has started netboot entry " // the name follows, and AndInstalls if it applies
 	AndInstalls = ", which installs a system"

@@ -17,10 +17,6 @@ const (
 	StageMACAssigned = "boot.mac_assigned"
 	// StagePowerOn is the stage of a node that is down because no boot has followed its start. No record has this stage.
 	StagePowerOn = "power.on"
-	// MessageService is the message of inventory.StageRequest for a node in service mode.
-	MessageService = released.Service
-	// MessageKexec is the message of inventory.StageRequest for a node whose running system starts the next kernel.
-	MessageKexec = released.Kexec
 
 	// repeatTimeout is the time to ignore a repeated report. A node can fail again and again.
 	repeatTimeout = 5 * time.Second
@@ -104,7 +100,7 @@ func (r Restart) Records(inv *inventory.Inventory, n *inventory.Node) []inventor
 	start := inventory.Status{Up: known.Up, UpSince: known.UpSince, SwitchedOn: r.At}
 	records := []inventory.NodeStatus{{Name: n.Name, Status: start, After: r.Reported}}
 	if r.Kexec != "" {
-		boot := inventory.Status{Stage: inventory.StageRequest, Time: r.At, Head: r.Head, Version: r.Kexec, Message: MessageKexec}
+		boot := inventory.Status{Stage: inventory.StageRequest, Time: r.At, Head: r.Head, Version: r.Kexec, Message: released.Kexec}
 		records = append(records, inventory.NodeStatus{Name: n.Name, Status: boot, After: r.Reported})
 	}
 	return records

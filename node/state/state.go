@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/plan"
@@ -172,7 +173,7 @@ func (r *Review) State(n *inventory.Node) NodeState {
 
 // InService reports whether the present boot of a node has started a shell instead of an installation.
 func InService(s *inventory.Status) bool {
-	return s.Stage == inventory.StageRequest && s.Message == MessageService
+	return s.Stage == inventory.StageRequest && s.Message == released.Service
 }
 
 // maxReason is the longest reason, in characters.

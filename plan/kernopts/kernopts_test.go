@@ -79,3 +79,12 @@ func TestRepeatedChange(t *testing.T) {
 		}
 	})
 }
+
+func TestValue(t *testing.T) {
+	const line = `quiet init=/bin/first luna.ctty=ttyS1 rdinit=/other init="/bin/sh"` + "\n"
+	for name, want := range map[string]string{"init": "/bin/sh", "luna.ctty": "ttyS1", "quiet": "", "root": "", "ctty": ""} {
+		if got := Value(line, name); got != want {
+			t.Errorf("%s is %q, want %q", name, got, want)
+		}
+	}
+}

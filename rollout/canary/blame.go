@@ -192,18 +192,12 @@ func (l *Ledger) workedBefore(s inventory.System, passes func(inventory.Trial) b
 	return false
 }
 
-// groupVersion is a version in a group.
-type groupVersion struct {
-	group   inventory.ID
-	version string
-}
-
 // countRunners counts the nodes that have come up. The nodes of open and failed turns do not count.
-func countRunners(inv *inventory.Inventory) map[groupVersion]int {
-	counts := map[groupVersion]int{}
+func countRunners(inv *inventory.Inventory) map[inventory.GroupVersion]int {
+	counts := map[inventory.GroupVersion]int{}
 	for n := range inv.Nodes() {
 		if version := history.RanWell(inv, n); version != "" {
-			counts[groupVersion{n.Group, version}]++
+			counts[inventory.GroupVersion{Group: n.Group, Version: version}]++
 		}
 	}
 	return counts
@@ -218,11 +212,11 @@ type others struct {
 func (l *Ledger) survey(version string, group inventory.ID) (count others) {
 	for ran, nodes := range l.runners() {
 		switch {
-		case ran.version == version && ran.group == group:
+		case ran.Version == version && ran.Group == group:
 			count.inGroup += nodes
-		case ran.version == version:
+		case ran.Version == version:
 			count.elsewhere += nodes
-		case ran.group == group:
+		case ran.Group == group:
 			count.withOtherVersion += nodes
 		}
 	}

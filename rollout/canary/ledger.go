@@ -74,7 +74,7 @@ type Ledger struct {
 
 	promotions []inventory.GroupVersion
 
-	runners   func() map[groupVersion]int
+	runners   func() map[inventory.GroupVersion]int
 	listsOnly map[uint64]bool // results of onlyListChanged
 }
 
@@ -82,7 +82,7 @@ type Ledger struct {
 func NewLedger(inv *inventory.Inventory, now time.Time, facts func(node string) (Facts, bool)) *Ledger {
 	l := &Ledger{Now: now, inv: inv, facts: facts, proofs: map[string]*inventory.Proof{}, attempts: map[inventory.ID]inventory.Attempt{}}
 	l.listsOnly = map[uint64]bool{}
-	l.runners = sync.OnceValue(func() map[groupVersion]int { return countRunners(inv) })
+	l.runners = sync.OnceValue(func() map[inventory.GroupVersion]int { return countRunners(inv) })
 	return l
 }
 
