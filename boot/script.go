@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/internal/shellword"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/kernopts"
@@ -33,7 +34,7 @@ var templateFiles embed.FS
 //     in the middle of a transfer.
 var scriptTemplates = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
-		"quote":   quote,
+		"quote":   shellword.Quote,
 		"netmask": func(p netip.Prefix) string { return net.IP(net.CIDRMask(p.Bits(), p.Addr().BitLen())).String() },
 		"comment": func(s string) string { return "#   " + strings.ReplaceAll(strings.TrimSpace(s), "\n", "\n#   ") },
 		"join":    strings.Join,
@@ -50,9 +51,6 @@ func render(name string, data any) string {
 	}
 	return b.String()
 }
-
-// quote returns the text as one word of a shell command.
-func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
 const (
 	// maxCmdline is the longest command line of a Linux kernel on x86 (COMMAND_LINE_SIZE without the final

@@ -19,6 +19,7 @@ import (
 	"github.com/clustervision/luna/cli/input"
 	"github.com/clustervision/luna/cli/spelling"
 	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -373,11 +374,8 @@ func unknownKey(object, key string) error {
 }
 
 func withArticle(object string) string {
-	switch {
-	case object == "cluster":
+	if object == "cluster" {
 		return "the cluster"
-	case strings.ContainsAny(object[:1], "aeiou"):
-		return "an " + object
 	}
-	return "a " + object
+	return plural.One(object)
 }

@@ -146,11 +146,3 @@ func sortedSet(list []string) []string {
 	slices.Sort(list)
 	return slices.Compact(list)
 }
-
-// some returns the first names of a list as a text.
-func some(names []string) string {
-	if len(names) <= shownLines {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shownLines], ", "), len(names)-shownLines)
-}

@@ -9,6 +9,7 @@ import (
 	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -25,7 +26,7 @@ func (s *site) undo(c api.RelatedChange, entry *inventory.Entry) remedies {
 	case facts.result().isRefused:
 		return remedies{try(show, fmt.Sprintf("show the values before change %d. Later changes prevent an undo", c.ID), ofSettings)}
 	}
-	effect := "revert the change of " + some(c.Objects)
+	effect := "revert the change of " + plural.First(c.Objects, shownLines)
 	if len(entry.Changes) > len(c.Objects) {
 		effect += fmt.Sprintf(". The change has %d objects: check them with --dry-run", len(entry.Changes))
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
@@ -42,21 +43,13 @@ func CheckName(object, name string) error {
 	case len(name) > longest:
 		return invalid(object, shorten(name), "'%s' is too long for a %s name: at most %d characters", shorten(name), object, longest)
 	case !nameRE.MatchString(name) && hostlist.RangeHint(name) != "":
-		return invalid(object, name, "'%s' cannot name %s. %s", name, withArticle(object), hostlist.RangeHint(name))
+		return invalid(object, name, "'%s' cannot name %s. %s", name, plural.One(object), hostlist.RangeHint(name))
 	case !nameRE.MatchString(name):
-		return invalid(object, name, "'%s' cannot name %s: use letters, digits, '.', '_' and '-', and begin with a letter or digit", name, withArticle(object))
+		return invalid(object, name, "'%s' cannot name %s: use letters, digits, '.', '_' and '-', and begin with a letter or digit", name, plural.One(object))
 	case slices.Contains(hostnames, object) && !hasValidLabels(name):
-		return invalid(object, name, "'%s' cannot name %s: in a host name, no part between dots is empty or begins or ends with '-'", name, withArticle(object))
+		return invalid(object, name, "'%s' cannot name %s: in a host name, no part between dots is empty or begins or ends with '-'", name, plural.One(object))
 	}
 	return nil
-}
-
-// withArticle returns the type with an article, such as "a node" and "an osimage".
-func withArticle(object string) string {
-	if strings.ContainsRune("aeiou", rune(object[0])) {
-		return "an " + object
-	}
-	return "a " + object
 }
 
 // hasValidLabels reports whether every part between dots is a valid label of a host name (RFC 1123 §2.1).

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/internal/shellword"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/plan"
@@ -103,7 +104,7 @@ func (r *run) readFacts(ctx context.Context, sh *shell, patience time.Duration) 
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		text, err = sh.run(ctx, fmt.Sprintf("patience=%.0f suspects=%s\n%s", patience.Seconds(), quote(suspects), factsScript))
+		text, err = sh.run(ctx, fmt.Sprintf("patience=%.0f suspects=%s\n%s", patience.Seconds(), shellword.Quote(suspects), factsScript))
 		done <- err
 	}()
 	if !r.await(ctx, "start", r.timeout(), func() (string, bool) { return "", len(done) > 0 }) {

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/internal/shellword"
 	"github.com/clustervision/luna/node/filesync"
 )
 
@@ -72,7 +73,7 @@ func (sh *shell) run(ctx context.Context, script string) (string, error) {
 	}
 	defer session.Close()
 	var out, login tail
-	session.Stdin = strings.NewReader("exec 2>&1; echo " + begin + "eval " + quote(script) + " </dev/null\n")
+	session.Stdin = strings.NewReader("exec 2>&1; echo " + begin + "eval " + shellword.Quote(script) + " </dev/null\n")
 	session.Stdout, session.Stderr = &out, &login
 	err = session.Run("exec /bin/sh")
 	before, text, began := strings.Cut(string(out), begin)
@@ -86,8 +87,6 @@ func (sh *shell) run(ctx context.Context, script string) (string, error) {
 	}
 	return strings.TrimSpace(text), err
 }
-
-func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 const maxOutput = 256 << 10
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/shellword"
 )
 
 var (
@@ -194,7 +195,7 @@ func (u unit) judge(problem string, allowed []string) api.TestCheck {
 }
 
 func allowRemedy(name string) []api.Remedy {
-	return []api.Remedy{{Command: "--allow-failed " + quote(name), Effect: "if the unit works only on real nodes"}}
+	return []api.Remedy{{Command: "--allow-failed " + shellword.Quote(name), Effect: "if the unit works only on real nodes"}}
 }
 
 // mayNeedSite guesses why a unit without a known fault has failed, because no fact shows what a program has looked for.

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"syscall"
 	"time"
 
 	"github.com/mdlayher/packet"
@@ -17,6 +16,8 @@ import (
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/sockopt"
 )
 
 const (
@@ -73,7 +74,7 @@ func ping(from, to netip.Addr, size int) (answered bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	err = control(conn, func(fd int) error {
+	err = sockopt.Control(conn, func(fd int) error {
 		return unix.SetsockoptInt(fd, f.level, f.discover, f.probe)
 	})
 	for sent := 0; sent < pings && err == nil && !answered; sent++ {
@@ -99,16 +100,6 @@ func (f icmpFamily) awaitEcho(conn *net.IPConn, id int) (answered bool, err erro
 	return answered, err
 }
 
-// control calls f with the file descriptor of a connection.
-func control(conn syscall.Conn, f func(fd int) error) error {
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		return err
-	}
-	var failed error
-	return errors.Join(raw.Control(func(fd uintptr) { failed = f(int(fd)) }), failed)
-}
-
 // forwardDelay waits for a BPDU, a packet of the spanning tree protocol, and stores the forward delay of the spanning tree.
 func forwardDelay(device *net.Interface, r *result) error {
 	device = untagged(device)
@@ -118,7 +109,7 @@ func forwardDelay(device *net.Interface, r *result) error {
 	}
 	defer conn.Close()
 	group := unix.PacketMreq{Ifindex: int32(device.Index), Type: unix.PACKET_MR_MULTICAST, Alen: 6, Address: [8]byte{0x01, 0x80, 0xc2}}
-	err = errors.Join(conn.SetReadDeadline(time.Now().Add(listenTime)), control(conn, func(fd int) error {
+	err = errors.Join(conn.SetReadDeadline(time.Now().Add(listenTime)), sockopt.Control(conn, func(fd int) error {
 		return unix.SetsockoptPacketMreq(fd, unix.SOL_PACKET, unix.PACKET_ADD_MEMBERSHIP, &group)
 	}))
 	for buf := make([]byte, 1500); err == nil && r.Delay == 0; {

@@ -4,19 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/image/imagecheck"
 	"github.com/clustervision/luna/image/inputs"
 	"github.com/clustervision/luna/image/kmod"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
-)
-
-const (
-	// namedModules is the number of unsigned modules that a version names.
-	namedModules = 10
 )
 
 // packSigned adds the shim and the signed GRUB of the tree to a version, so that a group can select them without a new pack.
@@ -54,7 +49,7 @@ func (p *packer) unsignedModules(ctx context.Context, v *inventory.ImageVersion,
 		return stepResult{Artifact: v.Kernel, Findings: names}, err
 	}
 	result, err := p.quietResult(s)
-	return abridge(result.Findings), err
+	return plural.List(result.Findings), err
 }
 
 func (p *packer) findUnsigned(ctx context.Context, tree kmod.Tree, all bool) ([]string, error) {
@@ -66,12 +61,4 @@ func (p *packer) findUnsigned(ctx context.Context, tree kmod.Tree, all bool) ([]
 		p.progress(api.JobEvent{Phase: "kernel", Message: fmt.Sprintf("checking the signatures of %d modules", len(kernel.Modules))})
 	}
 	return kernel.Unsigned(ctx, all)
-}
-
-func abridge(modules []string) string {
-	text := strings.Join(modules[:min(len(modules), namedModules)], ", ")
-	if more := len(modules) - namedModules; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
 }

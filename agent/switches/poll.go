@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/switches/discovery"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -122,11 +122,7 @@ func (s *Switches) poll(ctx context.Context, p *poll) {
 
 // problemOf returns the reason why machines can be missing in a table, or nil.
 func problemOf(t discovery.Table) error {
-	const shown = 5
-	parts := strings.Join(t.Unread[:min(shown, len(t.Unread))], ", ")
-	if len(t.Unread) > shown {
-		parts += fmt.Sprintf(" and %d more", len(t.Unread)-shown)
-	}
+	parts := plural.First(t.Unread, 5)
 	switch {
 	case t.LacksAddresses():
 		return fmt.Errorf("the switch has not sent %s: give access to the contexts of all VLANs, or select one VLAN with read=COMMUNITY@VLAN or snmp_context=vlan-VLAN", parts)

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/clustervision/luna/internal/bounded"
@@ -63,12 +62,7 @@ func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 }
 
 func readPEM(file string) ([]byte, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	b, err := bounded.ReadAll(f, maxPEM)
+	b, err := bounded.ReadFile(file, maxPEM)
 	if errors.Is(err, bounded.ErrTooLong) {
 		return nil, fmt.Errorf("%s is longer than %d MB: name a file in PEM format", file, maxPEM>>20)
 	}

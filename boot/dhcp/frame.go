@@ -1,6 +1,7 @@
 package dhcp
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net"
 	"net/netip"
@@ -23,8 +24,9 @@ const (
 // udpPacket returns the payload in a UDP packet over IPv4, with both checksums. DHCP clients read such packets from a
 // raw socket. Some of them drop packets without a checksum.
 func udpPacket(src, dst netip.AddrPort, payload []byte) []byte {
-	b := make([]byte, ipv4Header+udpHeader, ipv4Header+udpHeader+len(payload))
-	length := uint16(len(payload) + udpHeader)
+	udp := rawip.UDP(src.Port(), dst.Port(), payload)
+	b := make([]byte, ipv4Header, ipv4Header+len(udp))
+	length := uint16(len(udp))
 	b[0] = 0x45 // version 4, five words
 	binary.BigEndian.PutUint16(b[2:], length+ipv4Header)
 	b[8] = 64 // TTL
@@ -32,18 +34,10 @@ func udpPacket(src, dst netip.AddrPort, payload []byte) []byte {
 	copy(b[12:], src.Addr().AsSlice())
 	copy(b[16:], dst.Addr().AsSlice())
 	binary.BigEndian.PutUint16(b[10:], rawip.Checksum(0, b[:ipv4Header]))
-
-	udp := b[ipv4Header:]
-	binary.BigEndian.PutUint16(udp[0:], src.Port())
-	binary.BigEndian.PutUint16(udp[2:], dst.Port())
-	binary.BigEndian.PutUint16(udp[4:], length)
-	b = append(b, payload...)
+	b = append(b, udp...)
 	// The checksum includes a pseudo header: the protocol, the length and both addresses.
 	check := rawip.Checksum(protoUDP+uint32(length), b[12:])
-	if check == 0 {
-		check = 0xffff // 0 means "no checksum" (RFC 768)
-	}
-	binary.BigEndian.PutUint16(b[ipv4Header+6:], check)
+	binary.BigEndian.PutUint16(b[ipv4Header+6:], cmp.Or(check, 0xffff)) // 0 means "no checksum" (RFC 768)
 	return b
 }
 

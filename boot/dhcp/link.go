@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/sockopt"
 )
 
 // link sends and receives packets on a network device. Tests replace it.
@@ -61,7 +63,7 @@ func openDeviceFor(network string, iface *net.Interface, port uint16) (*device, 
 			opt = errors.Join(
 				unix.SetsockoptString(int(fd), unix.SOL_SOCKET, unix.SO_BINDTODEVICE, name),
 				unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_PKTINFO, 1),
-				growReceiveBuffer(int(fd)),
+				sockopt.GrowReceiveBuffer(int(fd), receiveBuffer),
 			)
 		})
 		return errors.Join(err, opt)
@@ -81,14 +83,6 @@ func openDeviceFor(network string, iface *net.Interface, port uint16) (*device, 
 		_ = unix.SetsockoptInt(raw, unix.SOL_SOCKET, unix.SO_SNDBUF, receiveBuffer) // a smaller buffer works too
 	}
 	return &device{udp: conn.(*net.UDPConn), raw: raw, index: iface.Index}, nil
-}
-
-// growReceiveBuffer sets the size of a socket's buffer. More than net.core.rmem_max needs CAP_NET_ADMIN. A smaller buffer works too.
-func growReceiveBuffer(fd int) error {
-	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) == nil {
-		return nil
-	}
-	return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBuffer)
 }
 
 func (d *device) read(buf []byte) (int, netip.Addr, error) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"syscall"
 	"time"
 
 	"github.com/mdlayher/packet"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/rawip"
+	"github.com/clustervision/luna/internal/sockopt"
 )
 
 // Ports of DHCPv6 (RFC 8415 §7.2).
@@ -70,7 +70,7 @@ func (d *device6) adopt(conn *packet.Conn, err error) (*packet.Conn, error) {
 		return nil, err
 	}
 	d.opened = append(d.opened, conn)
-	return conn, control(conn, growReceiveBuffer)
+	return conn, sockopt.Control(conn, func(fd int) error { return sockopt.GrowReceiveBuffer(fd, receiveBuffer) })
 }
 
 func (d *device6) listenToRouters(iface *net.Interface) error {
@@ -84,22 +84,11 @@ func (d *device6) listenToRouters(iface *net.Interface) error {
 	filter.SetAll(true)
 	filter.Accept(ipv6.ICMPTypeRouterAdvertisement)
 	return errors.Join(
-		control(conn, func(fd int) error { return unix.BindToDevice(fd, iface.Name) }),
+		sockopt.Control(conn, func(fd int) error { return unix.BindToDevice(fd, iface.Name) }),
 		d.routers.SetICMPFilter(&filter),
 		d.routers.SetMulticastHopLimit(rawip.OnLinkHops),
 		d.routers.SetControlMessage(ipv6.FlagHopLimit, true),
 	)
-}
-
-// control calls set with the descriptor of a socket.
-func control(conn syscall.Conn, set func(fd int) error) error {
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		return err
-	}
-	var errSet error
-	err = raw.Control(func(fd uintptr) { errSet = set(int(fd)) })
-	return errors.Join(err, errSet)
 }
 
 // readFrame returns the next message of UDP or ICMPv6 to a multicast group. It has at least eight bytes.

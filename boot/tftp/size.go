@@ -8,6 +8,8 @@ import (
 
 	"github.com/pin/tftp/v3"
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/sockopt"
 )
 
 // Lengths in bytes.
@@ -84,14 +86,13 @@ func routeMTU(network netip.Prefix) (mtu int) {
 		return 0
 	}
 	defer conn.Close()
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		return 0
-	}
 	level, option := unix.IPPROTO_IP, unix.IP_MTU
 	if network.Addr().Is6() {
 		level, option = unix.IPPROTO_IPV6, unix.IPV6_MTU
 	}
-	_ = raw.Control(func(fd uintptr) { mtu, _ = unix.GetsockoptInt(int(fd), level, option) })
+	_ = sockopt.Control(conn, func(fd int) (err error) {
+		mtu, err = unix.GetsockoptInt(fd, level, option)
+		return err
+	})
 	return mtu
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/checks/erasure"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
@@ -126,14 +127,7 @@ func (k kind) describe(inv *inventory.Inventory, all []*inventory.UsedAddress) s
 	} else if len(addresses) > shownAddresses {
 		reserved = fmt.Sprintf("%d addresses stay reserved (`luna address list`)", len(addresses))
 	}
-	return fmt.Sprintf("%s, because %s may still use %s: %s", reserved, inv.UserOf(all...), pronoun(len(addresses)), strings.ReplaceAll(k.remedy, names, selection))
-}
-
-func pronoun(count int) string {
-	if count == 1 {
-		return "it"
-	}
-	return "them"
+	return fmt.Sprintf("%s, because %s may still use %s: %s", reserved, inv.UserOf(all...), plural.Form(len(addresses), "it", "them"), strings.ReplaceAll(k.remedy, names, selection))
 }
 
 // List names addresses with their machines.

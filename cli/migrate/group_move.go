@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -83,7 +84,6 @@ func differences(before, after map[string]string) (texts []string) {
 
 // filesOf returns the first paths of the files of a group after the import, and the number of the others.
 func (c *converter) filesOf(group string) string {
-	const shown = 10
 	var paths []string
 	names := append(c.Existing.Files.Names(), c.doc.Files.Names()...)
 	slices.Sort(names)
@@ -92,8 +92,5 @@ func (c *converter) filesOf(group string) string {
 			paths = append(paths, path)
 		}
 	}
-	if len(paths) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(paths[:shown], ", "), len(paths)-shown)
-	}
-	return strings.Join(paths, ", ")
+	return plural.List(paths)
 }

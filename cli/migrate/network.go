@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clustervision/luna/internal/shellword"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -179,7 +180,7 @@ func (c *converter) setNetwork(object string, n, from *network) {
 	}
 	isDefault := n.exists && n.Search == "" && n.name == search
 	hasSearch := n.Search == search || isDefault
-	set(from.search, "search", "='"+strings.ReplaceAll(search, "'", `'\''`)+"'", n.Search != "", hasSearch, func() { n.Search = search })
+	set(from.search, "search", "="+shellword.Quote(search), n.Search != "", hasSearch, func() { n.Search = search })
 	if mtu := c.networkMTU(object, n, from.mtu); mtu > 0 {
 		set(from.mtu, "mtu", "="+strconv.Itoa(mtu), n.MTU != nil, n.MTU != nil && *n.MTU == mtu, func() { n.MTU = &mtu })
 	}

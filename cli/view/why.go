@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/internal/plural"
 )
 
 // doctorIndent is the indentation of the texts behind the labels of the checks without a problem.
@@ -74,10 +75,7 @@ func writeFinding(b *strings.Builder, f api.Finding) {
 		row("Also", SomeNodes(f.Others)+" with the same problem")
 	}
 	for i, c := range f.Changes {
-		text := fmt.Sprintf("change %d by %s, %s: %s", c.ID, c.By, shortTime(c.Time), strings.Join(c.Objects[:min(len(c.Objects), shownObjects)], ", "))
-		if len(c.Objects) > shownObjects {
-			text += fmt.Sprintf(" and %d more", len(c.Objects)-shownObjects)
-		}
+		text := fmt.Sprintf("change %d by %s, %s: %s", c.ID, c.By, shortTime(c.Time), plural.First(c.Objects, shownObjects))
 		if len(c.Fields) > 0 {
 			text += " (" + strings.Join(c.Fields, ", ") + ")"
 		}

@@ -168,12 +168,7 @@ const maxConfig = 1 << 20
 
 // readLimited returns the content of a file of at most maxConfig bytes.
 func readLimited(file string) ([]byte, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	b, err := bounded.ReadAll(f, maxConfig)
+	b, err := bounded.ReadFile(file, maxConfig)
 	if errors.Is(err, bounded.ErrTooLong) {
 		return nil, fmt.Errorf("%s is longer than %d MB: name a file such as %s", file, maxConfig>>20, packagedFile)
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/plural"
 )
 
 // Omissions is what Pack and Copy leave out of a tree. All paths start at the root of the tree.
@@ -123,16 +125,8 @@ func (o Omissions) Warnings(result string) (warnings []string) {
 		{"%s lacks the flags immutable and append-only of %s: set them in a postscript if nodes need them, and remove them in the image directory with chattr -ia", o.Flags},
 	} {
 		if kind.items != nil {
-			warnings = append(warnings, fmt.Sprintf(kind.format, result, abridged(kind.items)))
+			warnings = append(warnings, fmt.Sprintf(kind.format, result, plural.List(kind.items)))
 		}
 	}
 	return warnings
-}
-
-func abridged(items []string) string {
-	const named = 10
-	if len(items) <= named {
-		return strings.Join(items, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(items[:named], ", "), len(items)-named)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/image/oci"
+	"github.com/clustervision/luna/internal/shellword"
 )
 
 const (
@@ -43,7 +44,7 @@ func OtherFormat(file string) error {
 	if hasMagic(start, 257, "ustar") {
 		return nil
 	}
-	quoted := "'" + strings.ReplaceAll(file, "'", `'\''`) + "'"
+	quoted := shellword.Quote(file)
 	for _, f := range formats {
 		if !hasMagic(start, f.offset, f.magic) {
 			continue

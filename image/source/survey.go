@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/image/sandbox"
+	"github.com/clustervision/luna/internal/shellword"
 )
 
 //go:embed survey.sh
@@ -25,7 +26,7 @@ func (spec *GrabSpec) ask(ctx context.Context, width int, calls ...[]string) ([]
 	script := bytes.NewBufferString(surveyScript + "printf 'begin\\0'\n")
 	for _, call := range calls {
 		for _, word := range call {
-			script.WriteString("'" + strings.ReplaceAll(word, "'", `'\''`) + "' ")
+			script.WriteString(shellword.Quote(word) + " ")
 		}
 		script.WriteString("\n")
 	}

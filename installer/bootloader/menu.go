@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/shellword"
 	"github.com/clustervision/luna/plan/bootfiles"
 	"github.com/clustervision/luna/plan/kernopts"
 )
@@ -33,7 +34,7 @@ func quote(text string) string {
 	if plainRE.MatchString(text) {
 		return text
 	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return shellword.Quote(text)
 }
 
 // grubWords returns the options for a script of GRUB. GRUB puts its own double quotes around a word with blanks.

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"regexp"
 	"strings"
+
+	"github.com/clustervision/luna/internal/shellword"
 )
 
 // Advice is a remedy with its traits: a command against a problem.
@@ -72,7 +74,7 @@ func (s Subjects) Command(text string) string {
 		if areOptions || unquoted.MatchString(value) {
 			return value
 		}
-		return "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
+		return shellword.Quote(value)
 	})
 }
 

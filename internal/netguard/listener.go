@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/sockopt"
 )
 
 const (
@@ -183,15 +185,17 @@ func (c *Conn) Release() {
 
 // idle returns for how many milliseconds no data was sent or received.
 func (c *Conn) idle() uint32 {
-	idle := uint32(math.MaxUint32)
-	raw, err := c.SyscallConn()
+	info, err := c.tcpInfo()
 	if err != nil {
-		return idle
+		return math.MaxUint32
 	}
-	_ = raw.Control(func(fd uintptr) {
-		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
-			idle = min(info.Last_data_sent, info.Last_data_recv)
-		}
+	return min(info.Last_data_sent, info.Last_data_recv)
+}
+
+func (c *Conn) tcpInfo() (info *unix.TCPInfo, err error) {
+	err = sockopt.Control(c, func(fd int) (err error) {
+		info, err = unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+		return err
 	})
-	return idle
+	return info, err
 }

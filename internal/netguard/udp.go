@@ -5,7 +5,7 @@ import (
 	"net"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/clustervision/luna/internal/sockopt"
 )
 
 // receiveBuffer is large enough for the requests of all machines of a site that are switched on together.
@@ -15,11 +15,7 @@ const receiveBuffer = 4 << 20
 // net.core.rmem_max.
 func ListenUDP(address string) (*net.UDPConn, error) {
 	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-		return c.Control(func(fd uintptr) {
-			if unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) != nil {
-				_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBuffer) // a smaller buffer works too
-			}
-		})
+		return c.Control(func(fd uintptr) { _ = sockopt.GrowReceiveBuffer(int(fd), receiveBuffer) }) // a smaller buffer works too
 	}}
 	conn, err := config.ListenPacket(context.Background(), "udp", address)
 	if err != nil {

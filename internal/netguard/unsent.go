@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/sockopt"
 )
 
 // The kernel accepts only a limited amount of data before it can send the data. So a server can measure the rate of a connection,
@@ -62,17 +64,10 @@ func (s *fileSender) send(body io.Reader) (total int64, err error) {
 // adapt sets the limit for the rate of the connection. After an error, the old limit stays.
 func (s *fileSender) adapt() {
 	s.sent = 0
-	raw, err := s.conn.SyscallConn()
+	info, err := s.conn.tcpInfo()
 	if err != nil {
 		return
 	}
-	open := s.conn.listener.countOpen()
-	_ = raw.Control(func(fd uintptr) {
-		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		if err != nil {
-			return
-		}
-		s.limit = unsentLimit(info.Bytes_acked, time.Duration(info.Busy_time)*time.Microsecond, open)
-		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, s.limit)
-	})
+	s.limit = unsentLimit(info.Bytes_acked, time.Duration(info.Busy_time)*time.Microsecond, s.conn.listener.countOpen())
+	_ = sockopt.Control(s.conn, func(fd int) error { return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, s.limit) })
 }

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/internal/sockopt"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan/nodefiles"
 )
@@ -165,8 +166,6 @@ type quickAck struct{ *net.TCPConn }
 
 func (c quickAck) Read(p []byte) (int, error) {
 	n, err := c.TCPConn.Read(p)
-	if raw, err := c.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_QUICKACK, 1) })
-	}
+	_ = sockopt.Control(c, func(fd int) error { return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_QUICKACK, 1) })
 	return n, err
 }

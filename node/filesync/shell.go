@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/bounded"
+	"github.com/clustervision/luna/internal/shellword"
 	"github.com/clustervision/luna/plan/bootfiles"
 	"github.com/clustervision/luna/plan/nodefiles"
 )
@@ -115,7 +116,7 @@ func (s *shell) callLong(commands string) ([]byte, error) {
 func command(function string, args ...any) string {
 	words := []string{function}
 	for _, a := range args {
-		words = append(words, "'"+strings.ReplaceAll(fmt.Sprint(a), "'", `'\''`)+"'")
+		words = append(words, shellword.Quote(fmt.Sprint(a)))
 	}
 	return strings.Join(words, " ")
 }
