@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/released"
 )
 
@@ -191,9 +192,7 @@ func connect(ctx context.Context, t Target, op Op) (s *session, login int, err e
 			wrong = err
 		}
 		first = cmp.Or(first, err)
-		if !slices.Contains(users, l.User) {
-			users = append(users, l.User)
-		}
+		users = lists.AppendNew(users, l.User)
 	}
 	if len(users) > 1 {
 		first = fmt.Errorf("%w, and also refuses %s", first, strings.Trim(fmt.Sprintf("%q", users[1:]), "[]"))

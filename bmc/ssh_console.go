@@ -94,7 +94,7 @@ func (c *SSHConsole) enter(command string) (early []byte, _ error) {
 		c.tail = nil
 		c.Send([]byte(strings.TrimSpace(line) + "\r"))
 	}
-	err := c.receive(time.After(entryTime), func(data []byte) { early = lastBytes(append(early, data...), maxEarly) }, c.inShell)
+	err := c.receive(time.After(entryTime), func(data []byte) { early = tail(append(early, data...), maxEarly) }, c.inShell)
 	return early, err
 }
 
@@ -151,7 +151,7 @@ func (c *SSHConsole) receive(until <-chan time.Time, output func([]byte), isProm
 			if !open {
 				return errors.New("the SSH connection with the BMC has ended")
 			}
-			c.tail = lastBytes(append(c.tail, data...), maxTail)
+			c.tail = tail(append(c.tail, data...), maxTail)
 			output(data)
 			pause.Reset(promptPause)
 		case <-pause.C:
@@ -178,10 +178,8 @@ func (c *SSHConsole) lastLine() string {
 
 // plainText returns the printable end of the output of a terminal.
 func plainText(output []byte) string {
-	return printable(string(lastBytes(controlSequence.ReplaceAll(output, nil), maxText)))
+	return printable(string(tail(controlSequence.ReplaceAll(output, nil), maxText)))
 }
-
-func lastBytes(data []byte, count int) []byte { return data[max(0, len(data)-count):] }
 
 // Send takes input for the machine, and returns the number of accepted bytes.
 func (c *SSHConsole) Send(input []byte) int {

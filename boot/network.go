@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
@@ -107,7 +108,7 @@ func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []plan.Inter
 func (s Site) SurplusNameServers(g *inventory.Group) []netip.Addr {
 	var used []netip.Addr
 	for _, p := range s.planInterfaces(&inventory.Node{}, g) {
-		used = appendNew(used, p.DNS)
+		used = lists.AppendNew(used, p.DNS...)
 	}
 	used = used[:min(len(used), maxNameServers)]
 	wanted := s.servers(g, func(n *inventory.Network) []netip.Addr { return n.DNS })
@@ -127,20 +128,10 @@ func (s Site) servers(g *inventory.Group, field func(*inventory.Network) []netip
 			if !ok || i.Name == inventory.BMC {
 				continue
 			}
-			servers = appendNew(servers, field(network))
+			servers = lists.AppendNew(servers, field(network)...)
 		}
 	}
 	return servers
-}
-
-// appendNew appends the elements that the list does not have yet.
-func appendNew[T comparable](list, more []T) []T {
-	for _, e := range more {
-		if !slices.Contains(list, e) {
-			list = append(list, e)
-		}
-	}
-	return list
 }
 
 // addNetwork adds the settings of a network. An interface can have an IPv4 and an IPv6 network.
@@ -155,7 +146,7 @@ func addNetwork(p *plan.Interface, c NetworkConfig, withDNS bool) {
 	if p.MTU == 0 || c.MTU > 0 && c.MTU < p.MTU {
 		p.MTU = c.MTU
 	}
-	p.Search = appendNew(p.Search, c.Search)
+	p.Search = lists.AppendNew(p.Search, c.Search...)
 	for _, a := range c.DNS {
 		if withDNS && len(p.DNS) < maxNameServers && !slices.Contains(p.DNS, a) {
 			p.DNS = append(p.DNS, a)

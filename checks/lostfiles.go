@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
@@ -24,10 +25,7 @@ func lostFiles(_ inventory.Command, before, after *inventory.Inventory) ([]strin
 	}
 	losers := map[string][]string{}
 	for _, n := range moved {
-		var names []string
-		for _, f := range templates.Lost(before, after, n) {
-			names = append(names, f.Name)
-		}
+		names := lists.Map(templates.Lost(before, after, n), func(f *inventory.File) string { return f.Name })
 		if names != nil {
 			text := plural.Count(len(names), "file", "files") + " at the next sync or installation: " + plural.List(names)
 			losers[text] = append(losers[text], n.Name)

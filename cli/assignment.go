@@ -19,6 +19,7 @@ import (
 	"github.com/clustervision/luna/cli/input"
 	"github.com/clustervision/luna/cli/spelling"
 	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
@@ -321,11 +322,7 @@ func (ch *fieldChanges) explainKey(err error) error {
 }
 
 func fieldNames(object string) []string {
-	var names []string
-	for _, f := range settableFields(object) {
-		names = append(names, f.Name)
-	}
-	return names
+	return lists.Map(settableFields(object), func(f inventory.Field) string { return f.Name })
 }
 
 // taughtKeys returns the names of the fields that have an effect.

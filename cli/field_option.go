@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/cli/input"
 	"github.com/clustervision/luna/cli/syntax12"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -91,9 +92,7 @@ func (o fieldOption) setText(text string) error {
 	isWord := len(strings.Fields(text)) == 1 && !strings.HasPrefix(text, "@")
 	switch {
 	case ch.edits && text == withoutText:
-		if !slices.Contains(ch.texts, name) {
-			ch.texts = append(ch.texts, name)
-		}
+		ch.texts = lists.AppendNew(ch.texts, name)
 	case isWord && !slices.Contains([]string{"comment", "content"}, name):
 		return fmt.Errorf("write %s=@%s to read a file, or %[1]s=%[2]s to store this word", name, text)
 	default:

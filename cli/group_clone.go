@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/syntax12"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 )
@@ -91,10 +92,7 @@ func copiesOfFiles(ctx context.Context, s *session, to string) (inventory.Object
 
 func warnLeftOut(ctx context.Context, s *session, to string) {
 	files, _ := groupFiles(ctx, s) // the group exists by now, so an error must not fail the command
-	var paths []string
-	for _, f := range files {
-		paths = append(paths, f.Path)
-	}
+	paths := lists.Map(files, func(f api.File) string { return f.Path })
 	if paths == nil {
 		return
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
@@ -82,10 +83,7 @@ func restartInto(ctx context.Context, s *session, entry, firmware string, timeou
 	if err != nil {
 		return err
 	}
-	var names []string
-	for _, n := range withoutMaintenance(s, selected) {
-		names = append(names, n.Name)
-	}
+	names := lists.Map(withoutMaintenance(s, selected), func(n api.Node) string { return n.Name })
 	if names == nil {
 		return nil
 	}

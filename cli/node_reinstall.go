@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
@@ -123,9 +124,6 @@ func confirmExclusions(ctx context.Context, s *session) error {
 	if err != nil || !s.transport().warnings.hasCode(hostlist.UnknownExclusion) {
 		return err
 	}
-	var names []string
-	for _, n := range nodes {
-		names = append(names, n.Name)
-	}
+	names := lists.Map(nodes, func(n api.Node) string { return n.Name })
 	return confirm(ctx, s, "Reinstall "+hostlist.Compress(names)+" anyway?")
 }

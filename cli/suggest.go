@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/cli/spelling"
 	"github.com/clustervision/luna/cli/syntax12"
 	"github.com/clustervision/luna/cli/view"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
@@ -76,10 +77,7 @@ func (s *session) namesInError(e *inventory.Error, known []string) []string {
 	if err != nil || !slices.Contains(all, e.Name) {
 		return []string{e.Name}
 	}
-	exists := make(map[string]bool, len(known))
-	for _, name := range known {
-		exists[name] = true
-	}
+	exists := lists.Set(known)
 	return slices.DeleteFunc(all, func(name string) bool { return exists[name] != exists[e.Name] })
 }
 

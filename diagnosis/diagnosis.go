@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot/racks"
 	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
@@ -139,9 +140,7 @@ func (s *site) add(r *rule, n *node, m *match) {
 	}
 	for _, mac := range m.machines {
 		s.explained[mac] = true
-		if !slices.Contains(f.Machines, mac) {
-			f.Machines = append(f.Machines, mac)
-		}
+		f.Machines = lists.AppendNew(f.Machines, mac)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
@@ -48,10 +49,7 @@ var settingsNotes = []struct {
 // changes, the boot cards, the netboot entries and the pending erasures of the selected nodes.
 func Notes(f Facts) (notes []api.Finding) {
 	site := &site{Facts: f, restarts: erasure.RestartsIn(f.Inventory)}
-	isSelected := map[string]bool{}
-	for _, name := range f.Selected {
-		isSelected[name] = true
-	}
+	isSelected := lists.Set(f.Selected)
 	settings := outdated.Compare(f.Inventory)
 	trials := canary.NewView(f.Inventory, f.Now)
 	hasFailed := func(w canary.Warning) bool { return w.OfSettings }

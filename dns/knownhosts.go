@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -33,12 +34,7 @@ func KnownHosts(inv *inventory.Inventory, nodes []*inventory.Node) (text string,
 		all := names[n.ID]
 		slices.Sort(all)
 		all = append([]string{n.Name, inv.Hostname(n)}, all...)
-		var hosts []string
-		for _, name := range all {
-			if !slices.Contains(hosts, name) {
-				hosts = append(hosts, name)
-			}
-		}
+		hosts := lists.Unique(all)
 		for _, key := range publicKeys(inv, n) {
 			b.WriteString(strings.Join(hosts, ",") + " " + key + "\n")
 		}

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/lists"
 )
 
 // movedSettings returns a warning that names the settings which a new prefix has moved. stated has the fields in the command.
@@ -36,9 +38,6 @@ func settingText(n *Network, f Field) string {
 	if !isList {
 		return fmt.Sprint(value)
 	}
-	var texts []string
-	for _, a := range list {
-		texts = append(texts, a.String())
-	}
+	texts := lists.Map(list, netip.Addr.String)
 	return shorten(strings.Join(texts, ","))
 }

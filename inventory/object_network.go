@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/lists"
 )
 
 // Network is an IPv4 or IPv6 network of the cluster.
@@ -58,11 +60,7 @@ func OnLink(p netip.Prefix, a netip.Addr) bool {
 type AddrRanges []AddrRange
 
 func (r AddrRanges) String() string {
-	texts := make([]string, len(r))
-	for i, one := range r {
-		texts[i] = one.String()
-	}
-	return strings.Join(texts, ",")
+	return strings.Join(lists.Map(r, AddrRange.String), ",")
 }
 
 // MarshalJSON returns null if there is no range.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
@@ -113,10 +114,7 @@ func applyTerm(selected map[string]int, op byte, names []string, end int) {
 			delete(selected, name)
 		}
 	case '&':
-		keep := make(map[string]bool, len(names))
-		for _, name := range names {
-			keep[name] = true
-		}
+		keep := lists.Set(names)
 		maps.DeleteFunc(selected, func(name string, _ int) bool { return !keep[name] })
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot/method"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/shellword"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/filesync"
@@ -212,10 +213,7 @@ func (r *run) checkKernel(f facts) {
 // missingOptions returns the wanted options that a command line lacks. GRUB moves quotes, so quotes do not count.
 func missingOptions(wanted, line string) string {
 	unquoted := strings.NewReplacer(`"`, "", `\`, "").Replace
-	var present []string
-	for _, option := range kernopts.Split(line) {
-		present = append(present, unquoted(option))
-	}
+	present := lists.Map(kernopts.Split(line), unquoted)
 	isPresent := func(option string) bool { return slices.Contains(present, unquoted(option)) }
 	return strings.Join(slices.DeleteFunc(kernopts.Split(wanted), isPresent), " ")
 }

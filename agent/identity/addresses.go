@@ -11,6 +11,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/lists"
 )
 
 const (
@@ -111,9 +113,7 @@ func LocalAddresses(self netip.Addr) []netip.Prefix {
 		} else if !p.Addr().IsGlobalUnicast() || a.IsTentative() {
 			continue
 		}
-		if !slices.Contains(found, p) {
-			found = append(found, p)
-		}
+		found = lists.AppendNew(found, p)
 	}
 	return found
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/atomicfile"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/backup"
 	"github.com/clustervision/luna/inventory/e94f7f4"
@@ -138,9 +139,7 @@ func (l *Lifecycle) Restore(ctx context.Context, file []byte) (api.RestoreReply,
 		reply.Nodes++
 	}
 	for c := range inv.Credentials() {
-		if !slices.Contains(reply.Revoked, c.Name) {
-			reply.Revoked = append(reply.Revoked, c.Name)
-		}
+		reply.Revoked = lists.AppendNew(reply.Revoked, c.Name)
 	}
 	m, err := l.openRestored(ctx, c, ca, l.formerAddress(inv, c)) // the last use of inv: the state machine reads its own copy
 	if err != nil {

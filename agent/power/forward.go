@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
@@ -97,10 +98,7 @@ func (p *Controller) forward(ctx context.Context, inv *inventory.Inventory, netw
 	if _, isKnown := inv.Head(p.mesh.Name); !isKnown || isIn(inv, p.mesh.Name, network) {
 		return targets, nil
 	}
-	var names []string
-	for _, t := range targets {
-		names = append(names, t.Name)
-	}
+	names := lists.Map(targets, func(t target) string { return t.Name })
 	alive := p.mesh.Alive()
 	for h := range inv.Heads() {
 		if !alive[h.Name] || !isIn(inv, h.Name, network) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -133,11 +134,7 @@ func (s *setup) neededTypes() []string {
 		return types
 	}
 	factory := s.inv.FactoryLogin(s.node)
-	for _, t := range s.session.TypesOf(factory.User) {
-		if !slices.Contains(types, t) {
-			types = append(types, t)
-		}
-	}
+	types = lists.AppendNew(types, s.session.TypesOf(factory.User)...)
 	return types
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
@@ -44,9 +45,6 @@ func settingsOf(inv *inventory.Inventory, states []state.NodeState) (all []api.S
 }
 
 // failedChanges describes the failed versions and settings that nobody has corrected.
-func failedChanges(inv *inventory.Inventory, now time.Time) (all []finding.Warning) {
-	for _, w := range canary.NewView(inv, now).Warnings() {
-		all = append(all, w.Warning)
-	}
-	return all
+func failedChanges(inv *inventory.Inventory, now time.Time) []finding.Warning {
+	return lists.Map(canary.NewView(inv, now).Warnings(), func(w canary.Warning) finding.Warning { return w.Warning })
 }

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+
+	"github.com/clustervision/luna/internal/lists"
 )
 
 // longChain is the number of nodes from which an image gets a further head, even if another image uses this head.
@@ -75,9 +77,7 @@ func Prefer[Head comparable](m *Map, n Node, heads []Head) []Head {
 		preferred = append(preferred, heads[(first+(own+i)%count)%len(heads)])
 	}
 	for _, h := range slices.Backward(heads) { // the last heads have the fewest nodes
-		if !slices.Contains(preferred, h) {
-			preferred = append(preferred, h)
-		}
+		preferred = lists.AppendNew(preferred, h)
 	}
 	return preferred
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/checks/erasure"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
@@ -116,10 +117,7 @@ func describe(inv *inventory.Inventory, all []*inventory.UsedAddress) (messages 
 const shownAddresses = 4
 
 func (k kind) describe(inv *inventory.Inventory, all []*inventory.UsedAddress) string {
-	var addresses []string
-	for _, u := range all {
-		addresses = append(addresses, u.Addr.String())
-	}
+	addresses := lists.Map(all, func(u *inventory.UsedAddress) string { return u.Addr.String() })
 	selection := hostlist.Compress(inventory.HoldersOf(all))
 	reserved := strings.Join(addresses, ", ") + " stay reserved"
 	if len(addresses) == 1 {

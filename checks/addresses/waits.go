@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
@@ -65,10 +66,7 @@ func Waits(inv *inventory.Inventory) (warnings []finding.Warning) {
 		warnings = append(warnings, finding.EarlierMachine.New(text, replaced[0].subjects()))
 	}
 	if exchanged != nil {
-		var others []string
-		for _, w := range exchanged {
-			others = append(others, w.Other.Name)
-		}
+		others := lists.Map(exchanged, func(w Wait) string { return w.Other.Name })
 		hostlist.Sort(others)
 		text := fmt.Sprintf("DHCP gives no address to %s while the machine of another node has it (%s): switch off %s, and wait a minute before the next start. "+
 			"If these machines already have their new addresses, run `luna address release %[3]s`",
@@ -82,10 +80,7 @@ func Waits(inv *inventory.Inventory) (warnings []finding.Warning) {
 }
 
 func waiting(all []Wait) string {
-	var nodes []string
-	for _, w := range all {
-		nodes = append(nodes, w.Node.Name)
-	}
+	nodes := lists.Map(all, func(w Wait) string { return w.Node.Name })
 	hostlist.Sort(nodes)
 	return hostlist.Compress(nodes)
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
@@ -72,10 +73,7 @@ func (c *converter) convert() {
 	for _, d := range c.devices {
 		c.addDevice(d)
 	}
-	members := make([]*member, len(c.nodes))
-	for i, n := range c.nodes {
-		members[i] = c.member(n)
-	}
+	members := lists.Map(c.nodes, c.member)
 	c.members = members
 	c.completeBootNetworks(members)
 	for _, m := range members {
@@ -394,9 +392,5 @@ func unlessZero[T comparable](v T) *T {
 
 // joined returns the texts with blanks between them.
 func joined(values []value) string {
-	texts := make([]string, len(values))
-	for i, v := range values {
-		texts[i] = v.text
-	}
-	return strings.Join(texts, " ")
+	return strings.Join(lists.Map(values, func(v value) string { return v.text }), " ")
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -58,12 +59,7 @@ func (c *converter) searchList(n *network, inFile string) string {
 	if needed != nil && len(c.domains) <= maxDomains {
 		needed = append(needed, c.domains...)
 	}
-	var all []string
-	for _, domain := range append(needed, own...) {
-		if !slices.Contains(all, domain) {
-			all = append(all, domain)
-		}
-	}
+	all := lists.Unique(append(needed, own...))
 	return strings.Join(all, " ")
 }
 

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/plan/disklayout"
 )
 
@@ -35,10 +36,7 @@ func (w *warewulf) disks(n *node, f nodeFields) {
 	devices := slices.Concat(f.keys("disks"), f.keys("filesystems"))
 	for _, device := range f.keys("disks") {
 		d := readDisk(f, device, matchOf(device, devices))
-		var texts []string
-		for _, p := range d.partitions {
-			texts = append(texts, p.text)
-		}
+		texts := lists.Map(d.partitions, func(p partition) string { return p.text })
 		set := fmt.Sprintf("{match: {%s}, partitions: [%s]}", d.match, strings.Join(texts, ", "))
 		layout := strings.TrimSpace(n.storage.layout + "\n- " + set) // as the heads store it
 		at := slices.IndexFunc(d.values, func(v value) bool { return v.line > 0 })

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
@@ -294,11 +295,7 @@ func only(nodes []*node, condition func(*node) bool) (some []*node) {
 }
 
 func names(nodes []*node) []string {
-	all := make([]string, len(nodes))
-	for i, n := range nodes {
-		all[i] = n.Node
-	}
-	return all
+	return lists.Map(nodes, func(n *node) string { return n.Node })
 }
 
 func hostlistOf(nodes []*node) string { return hostlist.Compress(names(nodes)) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/maintenance"
 	"github.com/clustervision/luna/node/state"
@@ -41,7 +42,7 @@ func (s Saver) Suspend(ctx context.Context, names []string) error {
 		return err
 	}
 	off := s.do(ctx, known, api.PowerRequest{Do: "shutdown"})
-	return missing(except(names, skipped), off, "suspended")
+	return missing(lists.Without(names, skipped), off, "suspended")
 }
 
 // Resume starts the nodes. Slurm accepts only a boot that begins after its request, so a node that is on has to restart.
@@ -53,10 +54,10 @@ func (s Saver) Resume(ctx context.Context, names []string) error {
 	off := s.areOff(ctx, known)
 	var restarted []string
 	var slow sync.WaitGroup
-	slow.Go(func() { restarted = s.restart(ctx, except(known, off)) })
+	slow.Go(func() { restarted = s.restart(ctx, lists.Without(known, off)) })
 	started := s.do(ctx, off, api.PowerRequest{Do: "on"})
 	slow.Wait()
-	return missing(except(names, skipped), slices.Concat(started, restarted), "resumed")
+	return missing(lists.Without(names, skipped), slices.Concat(started, restarted), "resumed")
 }
 
 // restart switches the nodes off and on, and returns the successful nodes.
@@ -65,12 +66,12 @@ func (s Saver) restart(ctx context.Context, names []string) []string {
 	off := s.do(ctx, awaited, api.PowerRequest{Do: "shutdown", Timeout: graceTime})
 	started := s.do(ctx, off, api.PowerRequest{Do: "on"})
 
-	hanging := s.awaited(ctx, except(awaited, off))
+	hanging := s.awaited(ctx, lists.Without(awaited, off))
 	cut := s.do(ctx, hanging, api.PowerRequest{Do: "off"})
-	rest := except(names, off) // also the nodes with an unknown state: on is harmless, and the heads record the attempt
+	rest := lists.Without(names, off) // also the nodes with an unknown state: on is harmless, and the heads record the attempt
 	on := s.do(ctx, rest, api.PowerRequest{Do: "on"})
-	neverOff := except(rest, cut)
-	return slices.Concat(started, except(on, neverOff))
+	neverOff := lists.Without(rest, cut)
+	return slices.Concat(started, lists.Without(on, neverOff))
 }
 
 // awaited returns the nodes with the flag POWERING_UP in Slurm. A node without the flag may run jobs.
@@ -84,7 +85,7 @@ func (s Saver) awaited(ctx context.Context, names []string) []string {
 		return nil
 	}
 	awaited := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !nodes[name].is("POWERING_UP") })
-	s.tell(except(names, awaited), "not restarted: Slurm does not wait for a boot")
+	s.tell(lists.Without(names, awaited), "not restarted: Slurm does not wait for a boot")
 	return awaited
 }
 
@@ -104,9 +105,9 @@ func (s Saver) known(ctx context.Context, names []string) (known, skipped []stri
 			s.tell([]string{state.Name}, maintenance.Skipped(state.Maintenance))
 		}
 	}
-	unknown := except(names, all)
+	unknown := lists.Without(names, all)
 	s.tell(unknown, "Luna has no such node: add the name to SuspendExcNodes in slurm.conf")
-	return except(names, slices.Concat(unknown, skipped)), skipped, nil
+	return lists.Without(names, slices.Concat(unknown, skipped)), skipped, nil
 }
 
 func (s Saver) areOff(ctx context.Context, names []string) (off []string) {
@@ -154,17 +155,9 @@ func (s Saver) tell(names []string, text string) {
 
 // missing returns an error unless all names are done.
 func missing(names, done []string, participle string) error {
-	if failed := except(names, done); len(failed) > 0 {
+	if failed := lists.Without(names, done); len(failed) > 0 {
 		slices.Sort(failed)
 		return fmt.Errorf("not %s: %s", participle, hostlist.Compress(failed))
 	}
 	return nil
-}
-
-func except(names, others []string) []string {
-	isOther := map[string]bool{}
-	for _, name := range others {
-		isOther[name] = true
-	}
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return isOther[name] })
 }

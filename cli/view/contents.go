@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/plural"
 )
 
@@ -110,10 +111,7 @@ func countChanges(changes []api.PathChange) string {
 
 // PackageList returns the table of luna osimage packages.
 var PackageList = List([]string{"Package", "Version", "Arch", "Image versions", "Nodes"}, func(p api.PackageUse) []any {
-	var ids []string
-	for _, id := range p.ImageVersions {
-		ids = append(ids, shortID(id))
-	}
+	ids := lists.Map(p.ImageVersions, shortID)
 	nodes := p.Nodes
 	if p.Restored != "" {
 		nodes = strings.TrimSpace(nodes + " (at the time of the restored backup: " + p.Restored + ")")

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
@@ -163,11 +164,7 @@ func newBlock(object string, action action, all []objectChange) block {
 }
 
 func namesOf(all []objectChange) []string {
-	names := make([]string, len(all))
-	for i, c := range all {
-		names[i] = c.name
-	}
-	return names
+	return lists.Map(all, func(c objectChange) string { return c.name })
 }
 
 func namesInOrder(all []objectChange) []string {
@@ -180,11 +177,7 @@ func namesInOrder(all []objectChange) []string {
 
 // FieldOrder returns the names of an object's fields in the order of documents.
 func FieldOrder(object string) []string {
-	var names []string
-	for _, f := range inventory.FieldsOf(object) {
-		names = append(names, f.Name)
-	}
-	return names
+	return lists.Map(inventory.FieldsOf(object), func(f inventory.Field) string { return f.Name })
 }
 
 // deltasOf returns the changed fields in order. For a new object deltasOf returns the fields with

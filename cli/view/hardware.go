@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/node/hardware"
 )
 
@@ -40,9 +41,6 @@ func HardwareText(groups []hardware.GroupHardware) string {
 func factLine(f hardware.Fact) string { return fmt.Sprintf("%-7s %s", f.Name, f.Value) }
 
 // hardwareLines returns a line for each fact.
-func hardwareLines(h *api.NodeHardware) (lines []string) {
-	for _, f := range hardware.Facts(h.Hardware) {
-		lines = append(lines, factLine(f))
-	}
-	return lines
+func hardwareLines(h *api.NodeHardware) []string {
+	return lists.Map(hardware.Facts(h.Hardware), factLine)
 }

@@ -2,10 +2,12 @@ package view
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/lists"
 )
 
 // HeadAlive is the state of a head that answers the gossip of the remaining heads.
@@ -67,10 +69,7 @@ func HeadTable(h api.Head) *Table {
 		}
 		return LocalTime(t)
 	}
-	var addresses []string
-	for _, p := range h.Addresses {
-		addresses = append(addresses, p.String())
-	}
+	addresses := lists.Map(h.Addresses, netip.Prefix.String)
 	cutOff := "no"
 	if h.CutOff > 0 {
 		cutOff = fmt.Sprintf("for %.0f s", h.CutOff)

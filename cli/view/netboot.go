@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
@@ -33,10 +34,7 @@ func NetbootTable(e api.Netboot) *Table {
 }
 
 func fileNames(list string) string {
-	var names []string
-	for _, f := range inventory.NetbootFiles(list) {
-		names = append(names, f.Name)
-	}
+	names := lists.Map(inventory.NetbootFiles(list), func(f inventory.NetbootFile) string { return f.Name })
 	return orUnset(strings.Join(names, "\n"))
 }
 

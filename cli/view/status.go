@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
@@ -138,10 +139,7 @@ func SomeNodes(nodes []string) string {
 // releases returns the release of luna on the heads, and reports whether the heads run different
 // releases.
 func releases(heads []api.Head) (words string, mixed bool) {
-	var all []string
-	for _, h := range heads {
-		all = append(all, h.Version)
-	}
+	all := lists.Map(heads, func(h api.Head) string { return h.Version })
 	slices.Sort(all)
 	if all = slices.Compact(all); len(all) == 1 {
 		return "luna " + all[0], false

@@ -18,6 +18,7 @@ import (
 
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/internal/bounded"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/textfile"
 )
 
@@ -219,10 +220,7 @@ func readConfig(flags *pflag.FlagSet, file string) (map[string]setting, error) {
 		case value.Kind == yaml.ScalarNode && value.Tag != "!!null":
 			values[key.Value] = setting{value.Value, source}
 		case value.Kind == yaml.SequenceNode && !slices.ContainsFunc(value.Content, func(item *yaml.Node) bool { return item.Kind != yaml.ScalarNode }):
-			var items []string
-			for _, item := range value.Content {
-				items = append(items, item.Value)
-			}
+			items := lists.Map(value.Content, func(item *yaml.Node) string { return item.Value })
 			values[key.Value] = setting{strings.Join(items, ","), source}
 		default:
 			errs = append(errs, fmt.Errorf("%s: '%s' needs a plain value", source, key.Value))

@@ -20,6 +20,7 @@ import (
 	"github.com/clustervision/luna/image/inputs"
 	"github.com/clustervision/luna/image/kmod"
 	"github.com/clustervision/luna/image/sandbox"
+	"github.com/clustervision/luna/internal/lists"
 )
 
 //go:embed dracut/95luna
@@ -112,10 +113,10 @@ func (spec InitrdSpec) build(ctx context.Context) error {
 	}
 	if len(missing) > 0 {
 		spec.Warn(fmt.Sprintf("the image has no dracut module '%s': install its package in the image", strings.Join(missing, "', '")))
-		spec.AddModules = without(spec.AddModules, missing)
+		spec.AddModules = lists.Without(spec.AddModules, missing)
 	}
 	for {
-		if lost := without(spec.NeedModules, spec.AddModules); len(lost) > 0 {
+		if lost := lists.Without(spec.NeedModules, spec.AddModules); len(lost) > 0 {
 			return fmt.Errorf("the kernel options need the dracut module '%s', which the image cannot provide", strings.Join(lost, "', '"))
 		}
 		refused, err := spec.runDracut(ctx, drivers, dracut, compress)
@@ -127,13 +128,8 @@ func (spec InitrdSpec) build(ctx context.Context) error {
 			return err
 		}
 		spec.Warn(fmt.Sprintf("the initrd is built without the dracut module '%s': %v", strings.Join(refused, "', '"), err))
-		spec.AddModules = without(spec.AddModules, refused)
+		spec.AddModules = lists.Without(spec.AddModules, refused)
 	}
-}
-
-// without returns the elements of list without the elements of remove.
-func without(list, remove []string) []string {
-	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return slices.Contains(remove, s) })
 }
 
 // missingModules returns the dracut modules that the tree does not have.
@@ -150,7 +146,7 @@ func missingModules(tree string, modules []string) ([]string, error) {
 	for _, e := range entries {
 		installed = append(installed, strings.TrimLeft(e.Name(), "0123456789"))
 	}
-	return without(modules, installed), nil
+	return lists.Without(modules, installed), nil
 }
 
 // runDracut builds the initrd. If dracut refuses some of spec.AddModules, runDracut returns their names with the error.
@@ -283,7 +279,7 @@ var comment = regexp.MustCompile(`#.*`)
 // command returns the command line of dracut. dracut writes its command line into the initrd, so the command
 // line must be the same in each build.
 func (spec InitrdSpec) command(dracut, compress string) []string {
-	omit := without(omittedModules, spec.AddModules)
+	omit := lists.Without(omittedModules, spec.AddModules)
 	var drivers, firmware []string
 	for _, prefix := range kmod.SwitchDrivers {
 		if !slices.ContainsFunc(spec.AddDrivers, func(added string) bool { return strings.Contains(added, prefix) }) {

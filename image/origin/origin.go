@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,13 +18,7 @@ type Origin []string
 func (o Origin) Has(v *inventory.ImageVersion) bool { return slices.Contains(o, v.Mark()) }
 
 func (o Origin) with(marks ...string) Origin {
-	o = slices.Clone(o)
-	for _, mark := range marks {
-		if !slices.Contains(o, mark) {
-			o = append(o, mark)
-		}
-	}
-	return o
+	return lists.AppendNew(slices.Clone(o), marks...)
 }
 
 // Unpacked returns the origin of a tree with the files of a version.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/image/microcode"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/sendfile"
 )
 
@@ -92,11 +93,8 @@ func entries(cards, busID string) []string {
 	for line := range strings.Lines(cards) {
 		switch id, names, _ := strings.Cut(strings.TrimSpace(line), " "); id {
 		case vendor + device, vendor:
-			for _, name := range append([]string{baseEntry}, strings.Fields(names)...) {
-				if !slices.Contains(found, name) {
-					found = append(found, name)
-				}
-			}
+			found = lists.AppendNew(found, baseEntry)
+			found = lists.AppendNew(found, strings.Fields(names)...)
 		}
 	}
 	return found

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/plan"
 )
 
@@ -133,10 +134,7 @@ func blkpg(f *os.File, op int32, p Partition) error {
 
 // createVolume creates or finds the array and the file system of a volume.
 func (l *Layout) createVolume(ctx context.Context, v *volume) (err error) {
-	devices := []string{}
-	for _, m := range v.members {
-		devices = append(devices, m.device())
-	}
+	devices := lists.Map(v.members, member.device)
 	if v.RAID != "" {
 		if err := l.startArray(ctx, v); err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/plan"
 )
@@ -80,11 +81,8 @@ func (m Machine) HasSystem(ctx context.Context, p plan.Disks) bool {
 	return err == nil && l.Found
 }
 
-func namesOf(disks []Disk) (names []string) {
-	for _, d := range disks {
-		names = append(names, d.Name)
-	}
-	return names
+func namesOf(disks []Disk) []string {
+	return lists.Map(disks, func(d Disk) string { return d.Name })
 }
 
 // inspectAll reads the local disks and the disks that a set matches. A read from a passive path of a SAN could hang.

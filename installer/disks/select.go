@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/plan"
@@ -15,10 +16,7 @@ import (
 // mismatch returns why a set cannot select a disk, or "".
 func mismatch(m plan.DiskMatch, d Disk) string {
 	isNamed := m.Serial != nil || m.WWN != nil || m.Path != nil
-	wwns := make([]string, len(m.WWN))
-	for i, wwn := range m.WWN {
-		wwns[i] = plainWWN(wwn)
-	}
+	wwns := lists.Map(m.WWN, plainWWN)
 	switch {
 	case d.Unusable != "":
 		return d.Unusable

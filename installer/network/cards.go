@@ -12,6 +12,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/clustervision/luna/installer/wait"
+	"github.com/clustervision/luna/internal/lists"
 )
 
 // This file selects the boot interface of a node with several boot cards. The installer uses one card at a time, without a bond.
@@ -106,9 +107,5 @@ func (n *Network) awaitAnyCarrier(ctx context.Context) (chosen int, _ error) {
 }
 
 func join(macs []net.HardwareAddr) string {
-	texts := make([]string, len(macs))
-	for i, mac := range macs {
-		texts[i] = mac.String()
-	}
-	return strings.Join(texts, ",")
+	return strings.Join(lists.Map(macs, net.HardwareAddr.String), ",")
 }

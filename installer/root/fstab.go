@@ -14,6 +14,7 @@ import (
 	"github.com/moby/sys/mountinfo"
 
 	"github.com/clustervision/luna/installer/tree"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/plan/bootfiles"
 )
 
@@ -89,10 +90,7 @@ func (t *Target) persist(e fstabEntry) {
 
 // mergeFstab replaces the lines of luna-install in text with the entries.
 func mergeFstab(text string, entries []fstabEntry) string {
-	var lines []string
-	for _, e := range entries {
-		lines = append(lines, e.String())
-	}
+	lines := lists.Map(entries, fstabEntry.String)
 	return bootfiles.WithMounted(text, lines)
 }
 

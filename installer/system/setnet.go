@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/installer/network"
 	"github.com/clustervision/luna/installer/tree"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/netconf"
 	"github.com/clustervision/luna/plan/problem"
@@ -110,10 +111,7 @@ func (m manager) write(t tree.Tree, p plan.Plan, booted network.Interface) error
 		files = append(files, renderResolv(t, p)...)
 	}
 	if m.own != "" {
-		var keep []string
-		for _, f := range files {
-			keep = append(keep, f.path)
-		}
+		keep := lists.Map(files, func(f file) string { return f.path })
 		if err := t.RemoveOthers(m.own, keep); err != nil {
 			return err
 		}

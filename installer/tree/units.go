@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/plan/netconf"
 )
 
@@ -33,11 +34,7 @@ func (t Tree) Enable(unit string) error {
 		if err := t.linkUnit(file, install); err != nil {
 			return fmt.Errorf("enable %s: %w", units[i], err)
 		}
-		for _, other := range install["Also"] {
-			if !slices.Contains(units, other) {
-				units = append(units, other)
-			}
-		}
+		units = lists.AppendNew(units, install["Also"]...)
 	}
 	return nil
 }

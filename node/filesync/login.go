@@ -20,6 +20,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/sockopt"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan/nodefiles"
@@ -78,10 +79,7 @@ func (l *Login) Close() {
 
 // Digest identifies the public keys of the login, in any order.
 func (l *Login) Digest() string {
-	keys := make([]string, len(l.keys))
-	for i, key := range l.keys {
-		keys[i] = authorized(key)
-	}
+	keys := lists.Map(l.keys, authorized)
 	slices.Sort(keys)
 	sum := sha256.Sum256([]byte(strings.Join(slices.Compact(keys), "\n")))
 	return hex.EncodeToString(sum[:8])

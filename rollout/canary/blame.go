@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/state"
@@ -174,11 +175,8 @@ func (l *Ledger) nameChanges(f Facts, earlier string) string {
 		return earlier
 	}
 	names := slices.DeleteFunc(strings.Split(earlier, separator), func(name string) bool { return name == "" })
-	for _, name := range outdated.Names(l.inv, n, before.At, f.Sent.At, outdated.Boot, outdated.Files, outdated.Accounts) {
-		if !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
+	changed := outdated.Names(l.inv, n, before.At, f.Sent.At, outdated.Boot, outdated.Files, outdated.Accounts)
+	names = lists.AppendNew(names, changed...)
 	return state.OneLine(strings.Join(names, separator))
 }
 

@@ -4,14 +4,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 )
 
 // Names names the changes of a period that have altered some parts of what a node gets, in alphabetical order.
-func Names(inv *inventory.Inventory, n *inventory.Node, from, to time.Time, parts ...string) (names []string) {
-	for _, e := range NewLog(inv).Reached(Query{Node: n, Good: from, Bad: to, Fields: parts}) {
-		names = append(names, e.name())
-	}
+func Names(inv *inventory.Inventory, n *inventory.Node, from, to time.Time, parts ...string) []string {
+	edits := NewLog(inv).Reached(Query{Node: n, Good: from, Bad: to, Fields: parts})
+	names := lists.Map(edits, Edit.name)
 	slices.Sort(names)
 	return slices.Compact(names)
 }
