@@ -30,6 +30,7 @@ import (
 	"github.com/clustervision/luna/agent/images"
 	"github.com/clustervision/luna/agent/membership"
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/agent/status"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/internal/plural"
@@ -291,6 +292,14 @@ func (a *Agent) waitMember(ctx context.Context) *member {
 func (a *Agent) Mesh() *mesh.Mesh {
 	if m := a.current(); m != nil {
 		return m.mesh
+	}
+	return nil
+}
+
+// Server returns the server of the API, or nil for an unjoined head.
+func (a *Agent) Server() *server.Server {
+	if m := a.current(); m != nil {
+		return m.server
 	}
 	return nil
 }

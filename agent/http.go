@@ -2,26 +2,20 @@ package agent
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"os/user"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/agent/config"
-	"github.com/clustervision/luna/agent/membership"
 	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/state"
 )
 
 // idleTime is the time after which a head closes an idle connection.
@@ -61,48 +55,12 @@ func (a *Agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.unjoined.ServeHTTP(w, r)
 }
 
-// unjoined is the backend of an unjoined head: the methods of Lifecycle, and Self.
-type unjoined struct {
-	none
-	*membership.Lifecycle
-	cfg *config.Config
-}
-
-// none has the remaining methods of server.Backend. An unjoined head never calls the methods of none.
-type none struct{ server.Backend }
-
-// unjoinedRequests are the valid requests to an unjoined head.
-var unjoinedRequests = []string{
-	"GET /v1/head", "GET /v1/openapi.yaml", "GET /v1/openapi.json",
-	"POST /v1/cluster", "POST /v1/join", "POST /v1/restore",
-}
-
 // unjoinedHandler returns the API of an unjoined head.
 func unjoinedHandler(a *Agent) http.Handler {
-	h := server.Handler(unjoined{Lifecycle: a.lifecycle, cfg: &a.cfg}, a.cfg.Version, a.cfg.Logger, func(r *http.Request) api.Caller {
+	s := &server.Server{Config: &a.cfg, Lifecycle: a.lifecycle, Identify: func(r *http.Request) api.Caller {
 		return api.Caller{Name: a.User(r.Context()), From: a.cfg.Name, Role: api.RoleLocal}
-	})
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if slices.Contains(unjoinedRequests, r.Method+" "+r.URL.Path) {
-			h.ServeHTTP(w, r)
-			return
-		}
-		err := membership.ErrUnjoined()
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(api.StatusOf(err.Kind))
-		_ = json.NewEncoder(w).Encode(err) // fails if the client is gone
-	})
-}
-
-// Fresh refuses reads of the state.
-func (u unjoined) Fresh(context.Context) error { return membership.ErrUnjoined() }
-
-// Self returns the status of the local head.
-func (u unjoined) Self(context.Context) (api.HeadStatus, error) {
-	return api.HeadStatus{
-		Name: u.cfg.Name, Version: u.cfg.Version, Format: inventory.FormatVersion,
-		Warnings: []string{}, Progress: map[string]state.Progress{}, Booting: []string{}, Voters: []string{},
-	}, nil
+	}}
+	return s.UnjoinedHandler()
 }
 
 type userKey struct{}

@@ -56,57 +56,13 @@ type member struct {
 	logins   *power.Logins
 	power    *power.Controller
 	page     *web.Page
-	handler  http.Handler // of the API
+	server   *server.Server
+	handler  http.Handler // of server
+
+	leaderTasks []func(context.Context) error
 
 	stop        chan struct{} // closed when replacement is set
 	replacement atomic.Pointer[replacement]
-}
-
-// backend implements the API of a member. Each part implements interfaces of package api.
-type backend struct {
-	*mesh.Replica
-	*status.Reporter
-	*prepare.Preparer
-	*membership.Lifecycle
-	*membership.Authority
-	*membership.Manager
-	*images.Images
-	images.Trees
-	*power.Controller
-	*exports.Exporter
-	*switches.Switches
-	*observe.Observer
-	*metrics.Registry
-	*console.Console
-	*why.Explainer
-	*doctor.Doctor
-	*web.Page
-	*redeploy.Steps
-	logs
-
-	recordAddresses func(context.Context)
-}
-
-var _ server.Backend = backend{}
-
-// Machines returns the unknown machines with their switch ports.
-func (b backend) Machines(ctx context.Context) []api.Machine {
-	all := b.Reporter.Machines(ctx)
-	b.Locate(ctx, all)
-	return all
-}
-
-// Status returns the state of the cluster, with advice about the trees on the local head.
-func (b backend) Status(ctx context.Context) (api.ClusterStatus, error) {
-	s, err := b.Reporter.Status(ctx)
-	s.Advice = append(s.Advice, b.MissingKernels(ctx)...)
-	return s, err
-}
-
-// Prepare completes a command, after the inventory has got the present addresses of the local head.
-func (b backend) Prepare(ctx context.Context, c inventory.Command) (inventory.Command, error) {
-	b.recordAddresses(ctx)
-	return b.Preparer.Prepare(ctx, c)
 }
 
 // openMember opens the ports and files of a member. After an error, openMember closes the ports again.
@@ -153,30 +109,35 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 		m.nodes = bootserver.New(m.mesh, m.images, m.logins, m.switches, m.events, registry, m.serveNodes)
 		redeployments.Sent = m.nodes.RecordSent
 	}
-	leader.Register(m.mesh, reporter)
-	m.mesh.Peer.WhileLeader(redeployments.EndLapsedTurns)
+	m.leaderTasks = append(leader.Tasks(m.mesh, reporter), redeployments.EndLapsedTurns)
 	authority := membership.NewAuthority(m.mesh, reporter)
-	b := backend{
-		m.mesh.Replica, reporter, preparer, a.lifecycle, authority, membership.NewManager(m.mesh, authority),
-		m.images, images.NewTrees(m.images), m.power, exports.New(m.mesh), m.switches, m.events, registry, m.console, nil, nil, m.page,
-		redeployments,
-		logs{m.mesh, &a.log},
-		m.mesh.RecordAddresses,
+	m.doctor = doctor.New(m.mesh, m.events, m.switches)
+	m.server = &server.Server{
+		Config: cfg, Lifecycle: a.lifecycle, Identify: m.caller, Mesh: m.mesh, RecentLog: &a.log,
+		Authority: authority, Manager: membership.NewManager(m.mesh, authority), Reporter: reporter, Metrics: registry,
+		Preparer: preparer, Images: m.images, Trees: images.NewTrees(m.images), Redeploy: redeployments, Exporter: exports.New(m.mesh),
+		Power: m.power, Console: m.console, Switches: m.switches, Observer: m.events, Doctor: m.doctor, Page: m.page,
+		Explainer: why.New(why.Sources{
+			Mesh: m.mesh, Reporter: reporter, Observer: m.events, Switches: m.switches, Power: m.power, Console: m.console, Doctor: m.doctor,
+		}),
+		Prepare: func(ctx context.Context, c inventory.Command) (inventory.Command, error) {
+			m.mesh.RecordAddresses(ctx)
+			return preparer.Prepare(ctx, c)
+		},
 	}
-	m.doctor = doctor.New(m.mesh, b)
-	b.Doctor = m.doctor
-	b.Explainer = why.New(b, m.mesh.Clocks.Now)
-
-	m.handler = server.Handler(b, cfg.Version, cfg.Logger, func(r *http.Request) api.Caller {
-		if user, ok := localUser(r.Context()); ok {
-			return api.Caller{Name: user, From: cfg.Name, Role: api.RoleLocal}
-		}
-		if c, ok := m.page.Caller(r); ok {
-			return c
-		}
-		return m.mesh.Caller(r)
-	})
+	m.handler = m.server.Handler()
 	return m, nil
+}
+
+// caller returns the sender of a request to the API.
+func (m *member) caller(r *http.Request) api.Caller {
+	if user, ok := localUser(r.Context()); ok {
+		return api.Caller{Name: user, From: m.mesh.Name, Role: api.RoleLocal}
+	}
+	if c, ok := m.page.Caller(r); ok {
+		return c
+	}
+	return m.mesh.Caller(r)
 }
 
 // close closes the ports at once.
@@ -199,6 +160,9 @@ func (m *member) close() error {
 // run runs the parts until ctx ends or the member is replaced. The outer group has Raft, gossip and the swarm,
 // and stops last.
 func (m *member) run(ctx context.Context) error {
+	for _, task := range m.leaderTasks {
+		m.mesh.Peer.WhileLeader(task)
+	}
 	outerCtx, stopOuter := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopOuter()
 	outer, outerCtx := errgroup.WithContext(outerCtx)

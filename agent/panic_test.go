@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
@@ -17,7 +18,8 @@ func TestPanicsAreReported(t *testing.T) {
 	var out bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&out, nil))
 	mux := http.NewServeMux()
-	mux.Handle("/", server.Handler(none{}, "test", log, func(*http.Request) api.Caller { return api.Caller{Role: api.RoleLocal} }))
+	withoutParts := &server.Server{Config: &config.Config{Version: "test", Logger: log}, Identify: func(*http.Request) api.Caller { return api.Caller{Role: api.RoleLocal} }}
+	mux.Handle("/", withoutParts.Handler())
 	mux.HandleFunc("/v1/backup", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte("a part"))
 		_ = http.NewResponseController(w).Flush()

@@ -11,10 +11,10 @@ import (
 )
 
 // BenchmarkLargeSite measures commands in a cluster with 10,000 nodes, from the command line to
-// the state machine and back. Raft and the start of the process are not included.
+// the state machine and back. The start of the process is not included.
 func BenchmarkLargeSite(b *testing.B) {
-	h := newTestHead()
-	if _, err := h.Init(b.Context(), frontend("10.30.255.254")); err != nil {
+	h := newTestHead(b)
+	if _, err := h.initCluster(frontend("10.30.255.254")); err != nil {
 		b.Fatal(err)
 	}
 	for _, c := range []inventory.Command{

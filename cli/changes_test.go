@@ -54,7 +54,7 @@ func onTerminal(t *testing.T, args ...string) string {
 // TestUndoIsShownOnTerminals verifies that a command on a terminal prints a summary and the undo
 // command.
 func TestUndoIsShownOnTerminals(t *testing.T) {
-	h := newTestHead()
+	h := newTestHead(t)
 	t.Setenv("LUNA_SERVER", "unix://"+h.serve(t))
 	onTerminal(t, "cluster", "init", "--frontend_address", "10.30.255.254")
 	artifact := inventory.Artifact{SHA256: strings.Repeat("a", 64), Size: 1, Descriptor: []byte("{}")}
@@ -87,7 +87,7 @@ func TestUndoIsShownOnTerminals(t *testing.T) {
 // TestDiffReportsRemainingInterfaces verifies that luna diff mentions group interfaces that are
 // missing in the document.
 func TestDiffReportsRemainingInterfaces(t *testing.T) {
-	h := newTestHead()
+	h := newTestHead(t)
 	t.Setenv("LUNA_SERVER", "unix://"+h.serve(t))
 	for _, command := range []string{
 		"cluster init --frontend_address 10.30.255.254", "network add -n cluster -N 10.30.0.0 -P 16",

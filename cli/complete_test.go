@@ -15,8 +15,8 @@ import (
 // populatedHead starts a head with objects of every type, and returns the address of the head.
 func populatedHead(t testing.TB) (server string) {
 	t.Helper()
-	h := newTestHead()
-	if _, err := h.Init(t.Context(), frontend("10.30.255.254")); err != nil {
+	h := newTestHead(t)
+	if _, err := h.initCluster(frontend("10.30.255.254")); err != nil {
 		t.Fatal(err)
 	}
 	server = "unix://" + h.serve(t)
@@ -230,10 +230,7 @@ func TestComplete(t *testing.T) {
 // TestCompleteWithoutHead verifies that completion ends after a short timeout and prints no error
 // if no head answers.
 func TestCompleteWithoutHead(t *testing.T) {
-	h := newTestHead()
-	h.hang = make(chan struct{})
-	t.Setenv("LUNA_SERVER", "unix://"+h.serve(t))
-	t.Cleanup(func() { close(h.hang) })
+	serveAsHead(t, hang)
 	code, stdout, stderr := invoke(t, "luna", "__complete", "network", "show", "")
 	if code != exitOK || stdout != ":4\n" || strings.Contains(stderr, "ERROR") {
 		t.Errorf("of a head that hangs: exit code %d\n%s%s", code, stdout, stderr)
@@ -249,8 +246,8 @@ func TestCompleteWithoutHead(t *testing.T) {
 // BenchmarkComplete measures completion in a cluster with 10,000 nodes, without the start of the
 // process and the shell.
 func BenchmarkComplete(b *testing.B) {
-	h := newTestHead()
-	if _, err := h.Init(b.Context(), frontend("10.30.255.254")); err != nil {
+	h := newTestHead(b)
+	if _, err := h.initCluster(frontend("10.30.255.254")); err != nil {
 		b.Fatal(err)
 	}
 	names, err := hostlist.Expand("node[00001-10000]")

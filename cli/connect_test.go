@@ -14,7 +14,6 @@ import (
 	"io"
 	"io/fs"
 	"log"
-	"log/slog"
 	"math/big"
 	"net"
 	"net/http"
@@ -27,7 +26,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -97,7 +95,7 @@ func (ca *testCA) serveTLS(t *testing.T, h *testHead) string {
 	})
 	pool := x509.NewCertPool()
 	pool.AddCert(ca.cert)
-	who := func(r *http.Request) api.Caller {
+	h.Server().Identify = func(r *http.Request) api.Caller {
 		if len(r.TLS.PeerCertificates) == 0 {
 			return api.Caller{}
 		}
@@ -107,7 +105,7 @@ func (ca *testCA) serveTLS(t *testing.T, h *testHead) string {
 		}
 		return c
 	}
-	srv := httptest.NewUnstartedServer(server.Handler(h, "test", slog.New(slog.DiscardHandler), who))
+	srv := httptest.NewUnstartedServer(h.Agent)
 	srv.Config.ErrorLog = log.New(io.Discard, "", 0) // the tests cause refused handshakes
 	srv.TLS = &tls.Config{
 		MinVersion: tls.VersionTLS13, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: pool,
@@ -145,7 +143,7 @@ func TestCredentials(t *testing.T) {
 	home := t.TempDir()
 	t.Setenv("HOME", home)
 	one, two, stranger := newTestCA(t, "one"), newTestCA(t, "two"), newTestCA(t, "stranger")
-	first, second := one.serveTLS(t, newTestHead()), two.serveTLS(t, newTestHead())
+	first, second := one.serveTLS(t, newTestHead(t)), two.serveTLS(t, newTestHead(t))
 
 	expect := func(code int, words string, args ...string) {
 		t.Helper()
@@ -267,10 +265,7 @@ func TestCommandWaitsForTheAgent(t *testing.T) {
 }
 
 func TestRequestsEnd(t *testing.T) {
-	h := newTestHead()
-	h.hang = make(chan struct{})
-	t.Setenv("LUNA_SERVER", "unix://"+h.serve(t))
-	t.Cleanup(func() { close(h.hang) }) // before serve's own cleanup
+	serveAsHead(t, hang)
 	code, _, errs := runLuna(t, "network", "list", "--timeout", "50ms")
 	if code != exitRefused || !strings.Contains(errs, "no answer within 50ms: does the agent have a problem?") {
 		t.Errorf("a read: exit code %d\n%s", code, errs)
@@ -301,6 +296,15 @@ func serveAsHead(t *testing.T, handler http.HandlerFunc) {
 	head.Start()
 	t.Cleanup(head.Close)
 	t.Setenv("LUNA_SERVER", "unix://"+socket)
+}
+
+// hang is a head that describes itself, and answers no other request.
+func hang(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path != "/v1/head" {
+		<-r.Context().Done()
+		return
+	}
+	reply(w, api.HeadStatus{Name: "h1", Format: inventory.FormatVersion}, nil)
 }
 
 func TestHeadEndsDuringChange(t *testing.T) {
@@ -361,10 +365,10 @@ func TestOneWarningForADeadHead(t *testing.T) {
 
 // TestInterruptedPackKeepsTheVersion interrupts a pack after it has said why it waits.
 func TestInterruptedPackKeepsTheVersion(t *testing.T) {
-	h := newTestHead()
+	h := newTestHead(t)
 	const full = "image version 0123456789abcdef: fetch root: no space left on device"
 	h.warnings = []string{"its clock is ahead", full}
-	if _, err := h.Init(t.Context(), frontend("10.30.255.254")); err != nil {
+	if _, err := h.initCluster(frontend("10.30.255.254")); err != nil {
 		t.Fatal(err)
 	}
 	if err := h.secondHead(); err != nil {
@@ -392,9 +396,9 @@ func TestInterruptedPackKeepsTheVersion(t *testing.T) {
 // TestCommandsOfReadersAndOperators verifies that every role can run commands that show objects,
 // and that the output contains no secrets. The error of a denied command names the required role.
 func TestCommandsOfReadersAndOperators(t *testing.T) {
-	ca, h, secret := newTestCA(t, "one"), newTestHead(), "Secret4711"
+	ca, h, secret := newTestCA(t, "one"), newTestHead(t), "Secret4711"
 	prefix, addr := netip.MustParsePrefix("10.30.0.0/16"), netip.MustParseAddr("10.30.255.254")
-	_, err := h.Init(t.Context(), frontend("10.30.255.254"))
+	_, err := h.initCluster(frontend("10.30.255.254"))
 	for _, c := range []inventory.Command{
 		kit.AddNetwork{Name: "cluster", Prefix: prefix, NSHostname: "h1", NSIP: addr},
 		kit.AddOSImage{Name: "compute", Path: "/tree", KernVer: "6.1"},

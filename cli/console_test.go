@@ -2,10 +2,9 @@ package cli
 
 import (
 	"bytes"
-	"context"
-	"errors"
+	"fmt"
 	"io"
-	"net"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -15,37 +14,40 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// OpenConsole returns a console that repeats the input until the input has a byte for its end: Ctrl-D, or 0 if the
+// openConsole is a console that repeats the input until the input has a byte for its end: Ctrl-D, or 0 if the
 // terminal has read Ctrl-D before the raw mode. The BMC of node002 has another client.
-func (h *testHead) OpenConsole(_ context.Context, node string, take, _ bool) (io.ReadWriteCloser, error) {
-	if node == "node002" && !take {
-		return nil, inventory.Errorf(inventory.KindInUse, "node", node, "no console of node '%s': another client uses the serial console", node)
+func openConsole(w http.ResponseWriter, r *http.Request) {
+	if node := r.PathValue("name"); node == "node002" && r.FormValue("take") != "true" {
+		reply(w, nil, inventory.Errorf(inventory.KindInUse, "node", node, "no console of node '%s': another client uses the serial console", node))
+		return
 	}
-	near, far := net.Pipe()
-	go func() {
-		defer far.Close()
-		for b := make([]byte, 100); ; {
-			n, err := far.Read(b)
-			if err != nil || bytes.ContainsAny(b[:n], "\x00\x04") {
-				return
-			}
-			if _, err := far.Write(b[:n]); err != nil {
-				return
-			}
+	conn, input, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		reply(w, nil, err)
+		return
+	}
+	defer conn.Close()
+	fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n", api.ConsoleProtocol)
+	for b := make([]byte, 100); ; {
+		n, err := input.Read(b)
+		if err != nil || bytes.ContainsAny(b[:n], "\x00\x04") {
+			return
 		}
-	}()
-	return near, nil
-}
-
-func (h *testHead) Lines(_ context.Context, node string) []string {
-	if node != "node001" {
-		return nil
+		if _, err := conn.Write(b[:n]); err != nil {
+			return
+		}
 	}
-	return []string{"Linux version 6.1", "Run /nonexistent as init process", "Kernel panic - not syncing: No working init found.\x1b[2J"}
 }
 
-func (h *testHead) ConsoleOutput(string) (api.ConsoleOutput, error) {
-	return api.ConsoleOutput{}, errors.New("not asked in these tests")
+func (h *testHead) consoleLines(r *http.Request) ([]string, error) {
+	node := r.PathValue("name")
+	if _, ok := h.View().Node(node); !ok {
+		return nil, inventory.NotFound("node", node)
+	}
+	if node != "node001" {
+		return []string{}, nil
+	}
+	return []string{"Linux version 6.1", "Run /nonexistent as init process", "Kernel panic - not syncing: No working init found.\x1b[2J"}, nil
 }
 
 func TestConsoleEscape(t *testing.T) {
@@ -70,7 +72,7 @@ func TestConsoleEscape(t *testing.T) {
 
 // TestConsoleInput: the head passes input to the console, and output to the user.
 func TestConsoleInput(t *testing.T) {
-	a := &app{server: "unix://" + newTestHead().serve(t), timeout: time.Second}
+	a := &app{server: "unix://" + newTestHead(t).serve(t), timeout: time.Second}
 	client, err := a.connect(io.Discard)
 	if err != nil {
 		t.Fatal(err)

@@ -1,13 +1,13 @@
 package cli
 
 import (
-	"context"
+	"net/http"
 
 	"github.com/clustervision/luna/api"
 )
 
-// CheckNetworks returns a foreign DHCP server if the network "bad" exists.
-func (h *testHead) CheckNetworks(context.Context) api.Checkup {
+// checkNetworks returns a foreign DHCP server if the network "bad" exists.
+func (h *testHead) checkNetworks(*http.Request) (api.Checkup, error) {
 	r := api.Checkup{Problems: []api.Finding{}, Unknown: []string{"MTU: the check needs two heads with addresses in the same network"}, Passed: []string{"HTTP between heads", "clocks"}}
 	if _, ok := h.View().Network("bad"); ok {
 		r.Problems = []api.Finding{{
@@ -15,5 +15,5 @@ func (h *testHead) CheckNetworks(context.Context) api.Checkup {
 			Evidence: []string{"the server answered a test request of head h1"}, Remedies: []api.Remedy{{Command: "luna cluster listmacs", Effect: "find the server"}},
 		}}
 	}
-	return r
+	return r, nil
 }

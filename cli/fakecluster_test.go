@@ -2,9 +2,9 @@ package cli
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"time"
 
 	"github.com/clustervision/luna/api"
@@ -13,30 +13,11 @@ import (
 	"github.com/clustervision/luna/node/state"
 )
 
-// This file has the methods of testHead for the cluster. The replies are simulated.
+// This file has the invented answers of testHead about the cluster.
 
-// Fresh returns the error in h.stale, if any.
-func (h *testHead) Fresh(context.Context) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.stale == "" {
-		return nil
-	}
-	return errors.New(h.stale)
-}
-
-func (h *testHead) ReadIndex(context.Context) (uint64, error) {
-	return 0, errors.New("not asked in these tests")
-}
-
-func (h *testHead) ChangeHead(ctx context.Context, by inventory.Asker, name string, r api.HeadChange) error {
-	_, err := h.Propose(ctx, by, inventory.ChangeHead{Name: name, Weight: r.Weight})
-	return err
-}
-
-func (h *testHead) Drain(ctx context.Context, by inventory.Asker, name string, r api.DrainRequest, progress func(api.JobEvent)) error {
+func (h *testHead) drain(name string, r api.DrainRequest, progress func(api.JobEvent)) error {
 	yes := true
-	if _, err := h.Propose(ctx, by, inventory.ChangeHead{Name: name, Drained: &yes}); err != nil {
+	if err := h.proposeAs(asRoot.Asker(), inventory.ChangeHead{Name: name, Drained: &yes}); err != nil {
 		return err
 	}
 	progress(api.JobEvent{Phase: "drain", Message: "head '" + name + "' still serves 1 download"})
@@ -47,14 +28,8 @@ func (h *testHead) Drain(ctx context.Context, by inventory.Asker, name string, r
 	return nil
 }
 
-func (h *testHead) Undrain(ctx context.Context, by inventory.Asker, name string) error {
-	no := false
-	_, err := h.Propose(ctx, by, inventory.ChangeHead{Name: name, Drained: &no})
-	return err
-}
-
-// RemoveHead removes a head. A dead head is removed only with force.
-func (h *testHead) RemoveHead(ctx context.Context, by inventory.Asker, name string, force bool) error {
+// removeHead removes a head. A dead head is removed only with force.
+func (h *testHead) removeHead(name string, force bool) error {
 	_, known := h.View().Head(name)
 	h.mu.Lock()
 	dead := h.dead && name == "h2"
@@ -62,18 +37,10 @@ func (h *testHead) RemoveHead(ctx context.Context, by inventory.Asker, name stri
 	if known && dead && !force {
 		return inventory.Errorf(inventory.KindRefused, "head", name, "head '%s' does not answer: remove it with --force", name)
 	}
-	_, err := h.Propose(ctx, by, inventory.RemoveHead{Name: name})
-	return err
+	return h.proposeAs(asRoot.Asker(), inventory.RemoveHead{Name: name})
 }
 
-func (h *testHead) ReplaceHead(ctx context.Context, by inventory.Asker, name string, r api.ReplaceRequest) (api.InviteReply, error) {
-	if err := h.RemoveHead(ctx, by, name, r.Force); err != nil {
-		return api.InviteReply{}, err
-	}
-	return h.Invite(ctx, by, api.InviteRequest{TTL: r.TTL})
-}
-
-func (h *testHead) Leave(_ context.Context, _ inventory.Asker, name string, r api.LeaveRequest, progress func(api.JobEvent)) error {
+func leave(name string, r api.LeaveRequest, progress func(api.JobEvent)) error {
 	if !r.Force {
 		return inventory.Errorf(inventory.KindRefused, "head", name, "head '%s' cannot be removed: it is the only head that votes", name)
 	}
@@ -81,8 +48,9 @@ func (h *testHead) Leave(_ context.Context, _ inventory.Asker, name string, r ap
 	return nil
 }
 
-// Safe reports that only h1 must stay.
-func (h *testHead) Safe(_ context.Context, name string) (api.Safety, error) {
+// safe reports that only h1 must stay.
+func (h *testHead) safe(r *http.Request) (api.Safety, error) {
+	name := r.PathValue("name")
 	head, ok := h.View().Head(name)
 	if !ok {
 		return api.Safety{}, inventory.NotFound("head", name)
@@ -97,10 +65,10 @@ func (h *testHead) Safe(_ context.Context, name string) (api.Safety, error) {
 	return s, nil
 }
 
-// Status returns the status of a cluster with two heads. If h2 is dead, the status contains
+// status returns the status of a cluster with two heads. If h2 is dead, the status contains
 // problems.
-func (h *testHead) Status(ctx context.Context) (api.ClusterStatus, error) {
-	heads, err := h.Heads(ctx)
+func (h *testHead) status(r *http.Request) (api.ClusterStatus, error) {
+	heads, err := h.heads(r)
 	if err != nil {
 		return api.ClusterStatus{}, err
 	}
@@ -137,26 +105,23 @@ func (h *testHead) Status(ctx context.Context) (api.ClusterStatus, error) {
 // testBackup is the header of backups in the tests.
 const testBackup = "{\"format\":\"luna-backup\"}\n"
 
-func (h *testHead) Backup(context.Context) ([]byte, error) {
-	return []byte(testBackup + "what there is"), nil
-}
-
-func (h *testHead) Restore(_ context.Context, backup []byte) (api.RestoreReply, error) {
-	if !bytes.HasPrefix(backup, []byte(testBackup)) {
+func restoreBackup(r *http.Request) (api.RestoreReply, error) {
+	backup, err := io.ReadAll(r.Body)
+	if err != nil || !bytes.HasPrefix(backup, []byte(testBackup)) {
 		return api.RestoreReply{}, inventory.Errorf(inventory.KindInvalid, "cluster", "general", "this is no backup of luna")
 	}
 	return api.RestoreReply{UUID: testUUID, Head: "h1", Taken: created, Nodes: 12, Missing: []string{"compute", "login"}, Credential: "a new credential\n"}, nil
 }
 
-// Rotate starts a rotation. Each call of Rotation advances the rotation by a step.
-func (h *testHead) Rotate(context.Context, inventory.Asker) (api.Rotation, error) {
+// rotate starts a rotation. Each call of nextRotation advances the rotation by a step.
+func (h *testHead) rotate(*http.Request) (api.Rotation, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.rotation = 1
 	return api.Rotation{Step: 1, Heads: []string{"h1", "h2"}, Nodes: []string{}, Away: []string{}}, nil
 }
 
-func (h *testHead) Rotation(context.Context) (api.Rotation, error) {
+func (h *testHead) nextRotation(*http.Request) (api.Rotation, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.rotation++
@@ -170,9 +135,9 @@ func (h *testHead) Rotation(context.Context) (api.Rotation, error) {
 	return r, nil
 }
 
-func (h *testHead) Recover(context.Context, inventory.Asker) error {
+func (h *testHead) recoverAlone(*http.Request) (any, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.stale = ""
-	return nil
+	return struct{}{}, nil
 }

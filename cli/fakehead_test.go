@@ -1,92 +1,93 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
-	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 
-// testHead is a head for tests: the real state machine and the real API, without Raft and without remote heads.
+// testHead is a real head without services, on an invented machine. [testHead.front] adds invented answers about other heads,
+// builds and BMCs.
 type testHead struct {
-	server.Backend // methods that the tests do not call
-
-	machine *fsm.Machine
+	*agenttest.Head
 
 	mu       sync.Mutex
-	index    uint64
-	asked    int                 // number of calls of Heads
-	token    string              // the token of Join
-	after    []inventory.Command // each call of Heads applies the next command
-	failing  *inventory.Error    // the error of Pack
-	behind   uint64              // replication lag of h2; each call of Heads reduces the lag
+	asked    int                 // number of calls of heads
+	token    string              // the token of join
+	after    []inventory.Command // each call of heads applies the next command
+	failing  *inventory.Error    // the error of pack
+	behind   uint64              // replication lag of h2; each call of heads reduces the lag
 	dead     bool                // h2 failed
-	silent   bool                // Heads does not answer
+	silent   bool                // heads does not answer
 	warnings []string            // of h2
-	hang     chan struct{}       // if set, Networks' View waits for it
-	stale    string              // the error of Fresh
+	stale    string              // the reason why answers may be old
 	rotation int                 // the step of the rotation of the keys
 }
-
-var _ server.Backend = (*testHead)(nil)
 
 // created is the time of all events in the tests.
 var created = time.Date(2026, 1, 2, 15, 4, 5, 0, time.UTC)
 
+// appliedIndex is the invented position of all heads in the Raft log.
+const appliedIndex = 21
+
 const testUUID = "0b6e2a52-6c1c-4a1e-9d5e-0d0f6f1d2c3b"
 
-func newTestHead() *testHead { return &testHead{machine: fsm.New()} }
+// asRoot is the sender of all requests over the socket.
+var asRoot = api.Caller{Name: "root", From: "h1", Role: api.RoleLocal}
 
-func (h *testHead) View() *inventory.Inventory {
-	if h.hang != nil {
-		<-h.hang
-	}
-	return h.machine.View()
+func newTestHead(t testing.TB) *testHead {
+	t.Helper()
+	h := &testHead{Head: agenttest.Quiet(t)}
+	h.Server().Identify = func(*http.Request) api.Caller { return asRoot }
+	h.Server().Prepare = h.prepare
+	h.Mesh().ReportStatus(h.addDownloads)
+	return h
 }
 
-func (h *testHead) Propose(_ context.Context, by inventory.Asker, c inventory.Command) (inventory.Result, error) {
-	c, err := kit.Translate(h.machine.View(), c)
-	if err == nil {
-		err = h.machine.View().CheckRequest(c)
+// addDownloads invents the progress of the nodes that download their image.
+func (h *testHead) addDownloads(s *api.HeadStatus) {
+	inv := h.View()
+	for n := range inv.Nodes() {
+		if state.StatusOf(inv, n).Stage == plan.StageDownload {
+			s.Progress[n.Name] = state.Progress{Percent: 66.666, Age: 3}
+		}
 	}
+}
+
+// proposeAs commits a command, and returns a refusal as an error.
+func (h *testHead) proposeAs(by inventory.Asker, c inventory.Command) error {
+	c, err := kit.Translate(h.View(), c)
 	if err != nil {
-		return inventory.Result{}, err
+		return err
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.index++
-	b, err := inventory.Envelope{Asker: by, At: created, Command: c}.Encode()
-	if err != nil {
-		return inventory.Result{}, err
-	}
-	r := h.machine.Apply(&raft.Log{Index: h.index, Data: b}).(inventory.Result)
-	if r.Error != nil {
-		return r, r.Error
-	}
-	return r, nil
+	r, err := h.Mesh().ProposeFormat(context.Background(), by, c, inventory.FormatVersion)
+	return cmp.Or(err, r.Into(nil))
+}
+
+func invitation(ttl time.Duration) api.InviteReply {
+	return api.InviteReply{Token: "luna1.token", Expires: created.Add(ttl)}
 }
 
 func (h *testHead) propose(c inventory.Command) error {
-	_, err := h.Propose(context.Background(), inventory.Asker{By: "test"}, c)
-	return err
+	return h.proposeAs(inventory.Asker{By: "test"}, c)
 }
 
 func (h *testHead) step() error {
@@ -103,16 +104,12 @@ func (h *testHead) step() error {
 	return h.propose(next)
 }
 
-func (h *testHead) Forwarded(context.Context, []byte) (api.Applied, error) {
-	return api.Applied{}, fmt.Errorf("not asked in these tests")
-}
-
-func (h *testHead) Self(context.Context) (api.HeadStatus, error) {
+func (h *testHead) self(*http.Request) (api.HeadStatus, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := api.HeadStatus{Name: "h1", Format: inventory.FormatVersion, Warnings: []string{}, Progress: map[string]state.Progress{}}
-	if _, ok := h.machine.View().Cluster(); ok {
-		s.Member, s.Leader, s.AppliedIndex, s.CommitIndex = true, "h1", h.index, h.index
+	if _, ok := h.View().Cluster(); ok {
+		s.Member, s.Leader, s.AppliedIndex, s.CommitIndex = true, "h1", appliedIndex, appliedIndex
 	}
 	if h.token != "" { // each call advances the join by a step
 		h.asked++
@@ -124,13 +121,13 @@ func (h *testHead) Self(context.Context) (api.HeadStatus, error) {
 	return s, nil
 }
 
-func (h *testHead) Heads(ctx context.Context) ([]api.Head, error) {
+func (h *testHead) heads(r *http.Request) ([]api.Head, error) {
 	h.mu.Lock()
 	silent := h.silent
 	h.mu.Unlock()
 	if silent {
-		<-ctx.Done()
-		return nil, ctx.Err()
+		<-r.Context().Done()
+		return nil, r.Context().Err()
 	}
 	if err := h.step(); err != nil {
 		return nil, err
@@ -141,7 +138,7 @@ func (h *testHead) Heads(ctx context.Context) ([]api.Head, error) {
 	for head := range inv.Heads() {
 		w := api.Head{
 			Name: head.Name, Address: head.Address, State: "alive", Role: "voter", Leader: head.Name == "h1",
-			AppliedIndex: h.index, Networks: []string{}, Version: "test", Joined: created, Since: created,
+			AppliedIndex: appliedIndex, Networks: []string{}, Version: "test", Joined: created, Since: created,
 			Addresses: append([]netip.Prefix{}, head.Addresses...), Warnings: []string{},
 			Drained: head.Drained, Witness: head.Witness, Weight: max(1, head.Weight), Disks: []api.Disk{},
 		}
@@ -166,38 +163,8 @@ func (h *testHead) Heads(ctx context.Context) ([]api.Head, error) {
 	return all, nil
 }
 
-func (h *testHead) Progress(_ context.Context, nodes []string) map[string]state.Progress {
-	p := map[string]state.Progress{}
-	for _, n := range nodes {
-		p[n] = state.Progress{Percent: 66.666, Age: 3}
-	}
-	return p
-}
-
-// States returns the states of nodes, by their last report.
-func (h *testHead) States(_ context.Context, names []string) []state.NodeState {
-	all := []state.NodeState{}
-	for n := range h.View().Nodes() {
-		if names != nil && !slices.Contains(names, n.Name) {
-			continue
-		}
-		s := state.NodeState{Name: n.Name, State: state.New}
-		if status, ok := h.View().Status(n.ID); ok {
-			s = state.NodeState{
-				Name: n.Name, State: state.Booting, Stage: status.Stage, Since: status.Time, Reported: status.Time, Boot: status.Boots[0].Start,
-				Up: status.Up, Percent: 66.666,
-			}
-			if s.Up {
-				s.State, s.Since, s.Percent = state.Up, status.UpSince, 0
-			}
-		}
-		all = append(all, s)
-	}
-	return all
-}
-
-// Machines returns two unknown machines. The machine with the second request has the first switch port.
-func (h *testHead) Machines(context.Context) []api.Machine {
+// machines returns two unknown machines. The machine with the second request has the first switch port.
+func (h *testHead) machines(*http.Request) ([]api.Machine, error) {
 	at := time.Date(2026, 9, 1, 12, 0, 0, 0, time.UTC)
 	all := []api.Machine{
 		{MAC: "52:54:00:00:01:01", Network: "cluster", Switch: "sw1", Port: "10", Firmware: "PXE, x86 with a BIOS (0)", First: at, Last: at},
@@ -206,10 +173,10 @@ func (h *testHead) Machines(context.Context) []api.Machine {
 	return slices.DeleteFunc(all, func(m api.Machine) bool {
 		_, isNode := h.View().NodeByMAC(m.MAC)
 		return isNode
-	})
+	}), nil
 }
 
-func (h *testHead) Init(ctx context.Context, p inventory.Patch[inventory.ClusterSettings]) (api.InitReply, error) {
+func (h *testHead) initCluster(p inventory.Patch[inventory.ClusterSettings]) (api.InitReply, error) {
 	c := inventory.Cluster{
 		UUID: testUUID, ClusterSettings: inventory.DefaultClusterSettings(),
 		Secrets: inventory.Secrets{CAKey: "key", GossipKey: make([]byte, 32), BootKey: make([]byte, 32)},
@@ -223,14 +190,14 @@ func (h *testHead) Init(ctx context.Context, p inventory.Patch[inventory.Cluster
 		Addresses: []netip.Prefix{netip.PrefixFrom(c.FrontendAddress, 16)},
 	}
 	var cmd inventory.Command = inventory.InitCluster{Cluster: c, Head: head}
-	if old, ok := h.machine.View().Cluster(); ok && old.Deleted {
+	if old, ok := h.View().Cluster(); ok && old.Deleted {
 		cmd = inventory.SetUpCluster{Cluster: c}
 	}
-	_, err := h.Propose(ctx, inventory.Asker{By: "root"}, cmd)
+	err := h.proposeAs(inventory.Asker{By: "root"}, cmd)
 	return api.InitReply{UUID: testUUID, Head: "h1", Credential: "a credential\n"}, err
 }
 
-func (h *testHead) Join(_ context.Context, r api.JoinRequest) error {
+func (h *testHead) join(r api.JoinRequest) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r.Token != "good" {
@@ -240,21 +207,16 @@ func (h *testHead) Join(_ context.Context, r api.JoinRequest) error {
 	return nil
 }
 
-func (h *testHead) Invite(_ context.Context, _ inventory.Asker, r api.InviteRequest) (api.InviteReply, error) {
-	return api.InviteReply{Token: "luna1.token", Expires: created.Add(r.TTL)}, nil
-}
-
-func (h *testHead) Admit(context.Context, api.AdmitRequest) (api.AdmitReply, error) {
-	return api.AdmitReply{}, fmt.Errorf("not asked in these tests")
-}
-
-func (h *testHead) IssueCredential(_ context.Context, by inventory.Asker, name string, r api.CredentialRequest) (string, error) {
+func (h *testHead) issueCredential(r *http.Request) (string, error) {
+	name := r.PathValue("name")
+	days, _ := strconv.Atoi(r.FormValue("days"))
 	return "credential of " + name + "\n", h.propose(inventory.IssueCredential{Credential: inventory.Credential{
-		Name: name, Role: r.Role, Key: strings.Repeat(fmt.Sprint(h.index%10), 64), Created: created, Expires: created.AddDate(0, 0, max(1, r.Days)), By: by.By,
+		Name: name, Role: cmp.Or(r.FormValue("role"), "admin"), Key: strings.Repeat(fmt.Sprint(h.View().Index%10), 64), Created: created, Expires: created.AddDate(0, 0, max(1, days)), By: asRoot.Name,
 	}})
 }
 
-func (h *testHead) Prepare(_ context.Context, c inventory.Command) (inventory.Command, error) {
+// prepare completes a command as on a machine with the name h1, on which each directory has the kernels testKernels.
+func (h *testHead) prepare(_ context.Context, c inventory.Command) (inventory.Command, error) {
 	if err := c.Validate(); err != nil {
 		return c, err
 	}
@@ -262,14 +224,14 @@ func (h *testHead) Prepare(_ context.Context, c inventory.Command) (inventory.Co
 	if !ok || a.Mode == inventory.ModeDelete {
 		return c, nil
 	}
-	if err := a.Document.ValidateIn(h.machine.View()); err != nil {
+	if err := a.Document.ValidateIn(h.View()); err != nil {
 		return c, err
 	}
 	if a.Document.Cluster != nil && a.Mode == inventory.ModeChange {
 		return c, onThisHead(*a.Document.Cluster)
 	}
 	for name, p := range a.Document.Networks {
-		if _, exists := h.machine.View().Network(name); !exists {
+		if _, exists := h.View().Network(name); !exists {
 			a.Document.Networks[name] = p.Or(inventory.Given(inventory.NetworkSettings{NSHostname: "h1"}))
 		}
 	}
@@ -294,10 +256,6 @@ func (h *testHead) Prepare(_ context.Context, c inventory.Command) (inventory.Co
 	return c, nil
 }
 
-func (*testHead) PortNotices(inventory.Command, *inventory.Inventory, *inventory.Inventory) ([]string, error) {
-	return nil, nil
-}
-
 // testKernels are the kernels in every osimage tree. The first kernel is the default.
 var testKernels = []string{"6.1.0-9-amd64", "6.1.0-10-amd64"}
 
@@ -312,12 +270,8 @@ func onThisHead(p inventory.Patch[inventory.ClusterSettings]) error {
 	return nil
 }
 
-func (h *testHead) Preview(by inventory.Asker, c inventory.Command) (inventory.Result, []inventory.Change, *inventory.Inventory, error) {
-	r, changes, then := h.machine.Preview(inventory.Envelope{Asker: by, At: created, Command: c})
-	return r, changes, then, nil
-}
-
-func (h *testHead) Kernels(image string) ([]string, error) {
+func (h *testHead) kernels(r *http.Request) ([]string, error) {
+	image := r.PathValue("name")
 	o, ok := h.View().OSImage(image)
 	if !ok {
 		return nil, inventory.NotFound("osimage", image)
@@ -328,7 +282,7 @@ func (h *testHead) Kernels(image string) ([]string, error) {
 	return testKernels, nil
 }
 
-func (h *testHead) Clone(ctx context.Context, by inventory.Asker, image string, r api.CloneRequest, progress func(api.JobEvent)) error {
+func (h *testHead) clone(image string, r api.CloneRequest, progress func(api.JobEvent)) error {
 	progress(api.JobEvent{Phase: "copy", Done: 20 << 20, Total: 40 << 20})
 	from, ok := h.View().OSImage(image)
 	if !ok {
@@ -340,14 +294,14 @@ func (h *testHead) Clone(ctx context.Context, by inventory.Asker, image string, 
 	if err != nil {
 		return err
 	}
-	if _, err := h.Propose(ctx, by, inventory.Apply{Document: d, Mode: inventory.ModeAdd}); err != nil {
+	if err := h.proposeAs(asRoot.Asker(), inventory.Apply{Document: d, Mode: inventory.ModeAdd}); err != nil {
 		return err
 	}
 	progress(api.JobEvent{Phase: api.JobDone, Message: "osimage '" + r.To + "' is to be built before nodes can boot it"})
 	return nil
 }
 
-func (h *testHead) Grab(_ context.Context, image string, r api.GrabRequest, progress func(api.JobEvent)) error {
+func (h *testHead) grab(image string, r api.GrabRequest, progress func(api.JobEvent)) error {
 	if _, ok := h.View().OSImage(image); !ok {
 		return inventory.NotFound("osimage", image)
 	}
@@ -356,15 +310,15 @@ func (h *testHead) Grab(_ context.Context, image string, r api.GrabRequest, prog
 	return nil
 }
 
-func (h *testHead) DHCPConfig(failover bool) (api.Exported, error) {
+func dhcpConfig(r *http.Request) (api.Exported, error) {
 	e := api.Exported{Files: []api.ExportedFile{{Path: "dhcpd.conf", Content: "subnet\n"}}, Notices: []string{}}
-	if failover {
+	if r.FormValue("failover") == "true" {
 		e.Files = append(e.Files, api.ExportedFile{Path: "dhcpd-secondary.conf", Content: "secondary\n"})
 	}
 	return e, nil
 }
 
-func (h *testHead) Zones(context.Context, bool) (api.Exported, error) {
+func (h *testHead) zones(*http.Request) (api.Exported, error) {
 	if _, ok := h.View().Cluster(); !ok {
 		return api.Exported{}, inventory.NotFound("cluster", "general")
 	}
@@ -378,7 +332,7 @@ func (h *testHead) Zones(context.Context, bool) (api.Exported, error) {
 	return e, nil
 }
 
-func (h *testHead) Pack(ctx context.Context, by inventory.Asker, image string, r api.PackRequest, progress func(api.JobEvent)) error {
+func (h *testHead) pack(image string, r api.PackRequest, progress func(api.JobEvent)) error {
 	if _, ok := h.View().OSImage(image); !ok {
 		return inventory.NotFound("osimage", image)
 	}
@@ -401,20 +355,20 @@ func (h *testHead) Pack(ctx context.Context, by inventory.Asker, image string, r
 	}
 	a := inventory.Artifact{SHA256: strings.Repeat("ab", 32), Size: 12 << 20, Descriptor: []byte(`{}`)}
 	v := inventory.ImageVersion{ID: "0123456789abcdef", Created: created, KernVer: "6.1.0-9-amd64", Root: a, Kernel: a, Initrd: a, SmallInitrd: a, TokenInInitrd: true, Compression: inventory.CompressionGzip, UnpackedSize: 40 << 20}
-	if _, err := h.Propose(ctx, by, inventory.PublishVersion{OSImage: image, Version: v, Head: "h1"}); err != nil {
+	if err := h.proposeAs(asRoot.Asker(), inventory.PublishVersion{OSImage: image, Version: v, Head: "h1"}); err != nil {
 		return err
 	}
 	progress(api.JobEvent{Phase: api.JobDone, Version: v.ID})
 	return nil
 }
 
-// WebLink returns a link with a constant key.
-func (h *testHead) WebLink(context.Context, api.Caller) (api.WebLink, error) {
+// webLink returns a link with a constant key.
+func webLink(*http.Request) (api.WebLink, error) {
 	return api.WebLink{URL: "https://10.30.255.254:7051/#key=KEY", Expires: created, Fingerprint: "AB:CD"}, nil
 }
 
-// MACs returns a machine on the first port of each switch with a community.
-func (h *testHead) MACs(context.Context) ([]api.PortMAC, error) {
+// macs returns a machine on the first port of each switch with a community.
+func (h *testHead) macs(*http.Request) ([]api.PortMAC, error) {
 	list := []api.PortMAC{}
 	for w := range h.View().Switches() {
 		if w.HasLogin() {
@@ -424,20 +378,12 @@ func (h *testHead) MACs(context.Context) ([]api.PortMAC, error) {
 	return list, nil
 }
 
-func (h *testHead) KnownHosts(nodes []*inventory.Node) api.KnownHosts {
-	known := api.KnownHosts{Without: []string{}}
-	for _, n := range nodes {
-		if id, ok := h.View().Identity(n); ok {
-			known.Text += n.Name + " " + id.HostKeys[0].Public + "\n"
-		} else {
-			known.Without = append(known.Without, n.Name)
-		}
+func (h *testHead) script(r *http.Request) (string, error) {
+	n, ok := h.View().Node(r.PathValue("name"))
+	if !ok {
+		return "", inventory.NotFound("node", r.PathValue("name"))
 	}
-	return known
-}
-
-func (h *testHead) Script(n *inventory.Node, step string) (string, error) {
-	return fmt.Sprintf("#!%s\n# of %s\n", map[string]string{"boot": "ipxe", "install": "/bin/bash"}[step], n.Name), nil
+	return fmt.Sprintf("#!%s\n# of %s\n", map[string]string{"boot": "ipxe", "install": "/bin/bash"}[r.PathValue("step")], n.Name), nil
 }
 
 // frontend returns the settings of a cluster with a frontend address.
@@ -465,8 +411,7 @@ func (h *testHead) serve(t testing.TB) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	root := func(*http.Request) api.Caller { return api.Caller{Name: "root", From: "h1", Role: api.RoleLocal} }
-	srv := &http.Server{Handler: server.Handler(h, "test", slog.New(slog.DiscardHandler), root), ReadHeaderTimeout: time.Minute}
+	srv := &http.Server{Handler: h.front(), ReadHeaderTimeout: time.Minute}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -478,16 +423,4 @@ func (h *testHead) serve(t testing.TB) string {
 		_ = os.RemoveAll(dir)
 	})
 	return dir + "/s"
-}
-
-func (h *testHead) BriefStates(ctx context.Context, names []string) []state.NodeState {
-	return h.States(ctx, names)
-}
-
-func (h *testHead) NodePorts(context.Context, string) ([]api.NodePort, error) {
-	return []api.NodePort{}, nil
-}
-
-func (h *testHead) BMCFacts(context.Context, []*inventory.Node) map[string]inventory.BMCFacts {
-	return map[string]inventory.BMCFacts{}
 }

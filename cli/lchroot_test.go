@@ -29,8 +29,8 @@ func startChrootHead(t *testing.T) (tree string) {
 	for _, program := range []string{"/bin/sh", "/bin/uname"} {
 		copyProgram(t, tree, program)
 	}
-	h := newTestHead()
-	if _, err := h.Init(t.Context(), frontend("10.30.255.254")); err != nil {
+	h := newTestHead(t)
+	if _, err := h.initCluster(frontend("10.30.255.254")); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("LUNA_SERVER", "unix://"+h.serve(t))

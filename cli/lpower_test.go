@@ -179,18 +179,9 @@ func TestPowerInterrupted(t *testing.T) {
 	}
 }
 
-// Power simulates a head that cannot reach any BMC.
-func (h *testHead) Power(_ context.Context, nodes string, r api.PowerRequest, _ bool, progress func(api.JobEvent)) error {
+// power simulates a head that cannot reach any BMC.
+func (h *testHead) power(names []string, r api.PowerRequest, progress func(api.JobEvent)) {
 	inv := h.View()
-	names, err := inv.SelectNodes(nodes)
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		if _, ok := inv.Node(name); !ok {
-			return inventory.NotFound("node", name)
-		}
-	}
 	progress(api.JobEvent{Nodes: names})
 	for _, name := range names {
 		n, _ := inv.Node(name)
@@ -204,5 +195,4 @@ func (h *testHead) Power(_ context.Context, nodes string, r api.PowerRequest, _ 
 		progress(api.JobEvent{Power: &result})
 	}
 	progress(api.JobEvent{Phase: api.JobDone})
-	return nil
 }

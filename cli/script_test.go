@@ -64,7 +64,7 @@ func TestScripts(t *testing.T) {
 		Dir:           "testdata/script",
 		UpdateScripts: *update,
 		Setup: func(env *testscript.Env) error {
-			h := newTestHead()
+			h := newTestHead(env.T().(testing.TB))
 			env.Values[key{}] = h
 			env.Setenv("LUNA_SERVER", "unix://"+h.serve(env.T().(testing.TB)))
 			env.Setenv("HOME", env.WorkDir+"/home")
@@ -127,7 +127,7 @@ func (h *testHead) arrange(args ...string) error {
 			{Name: args[1], Up: true, UpSince: time.Now()},
 		}})
 	case "hardware": // NODE, and the slots with a DIMM
-		n, _ := h.machine.View().Node(args[1])
+		n, _ := h.View().Node(args[1])
 		dimms := plan.HardwarePart{Count: len(args[2:]), Name: "DDR5", Size: 32 << 30, Places: args[2:]}
 		report := plan.Hardware{Arch: "amd64", BIOS: "2.4", MemoryMiB: 32000 * int64(dimms.Count), DIMMs: []plan.HardwarePart{dimms}}
 		return h.propose(inventory.RecordStatus{Hardware: []inventory.HardwareRecord{{Node: n.ID, MAC: n.MAC, Hardware: report}}})
@@ -140,7 +140,7 @@ func (h *testHead) arrange(args ...string) error {
 		h.behind = n
 		return err
 	case "address":
-		inv := h.machine.View()
+		inv := h.View()
 		h1, _ := inv.Head("h1")
 		p, err := netip.ParsePrefix(args[1])
 		if err != nil {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"strings"
 	"testing"
 
@@ -13,9 +12,12 @@ import (
 	"github.com/clustervision/luna/node/state"
 )
 
-// Why returns a problem of the nodes with the group gpu, and a full disk.
-func (h *testHead) Why(_ context.Context, nodes []string) []api.Finding {
+// inventedFindings returns a problem of the nodes with the group gpu, and a full disk.
+func inventedFindings(nodes []string, withNotes bool) []api.Finding {
 	if len(nodes) == 1 && nodes[0] == "node002" {
+		if !withNotes {
+			return []api.Finding{}
+		}
 		return []api.Finding{{Rule: "changed-setup", Note: true, Nodes: nodes, Problem: "may need a sync"}}
 	}
 	return []api.Finding{
@@ -34,7 +36,7 @@ func (h *testHead) Why(_ context.Context, nodes []string) []api.Finding {
 }
 
 func TestWhyText(t *testing.T) {
-	findings := (&testHead{}).Why(t.Context(), nil)
+	findings := inventedFindings(nil, false)
 	want := `node001: failed at install.partscript, since 2026-01-02 15:04
   Cause   the machine has no disk /dev/nvme0n1
   Seen    wipefs: error: /dev/nvme0n1: probing initialization failed: No such

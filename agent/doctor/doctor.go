@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/observe"
+	"github.com/clustervision/luna/agent/switches"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
@@ -22,21 +24,15 @@ const testTimeout = 12 * time.Second
 
 // Doctor checks the networks.
 type Doctor struct {
-	mesh    *mesh.Mesh
-	sources Sources
-	watched *watched
-}
-
-// Sources are the parts of the agent that observe machines and switches.
-type Sources interface {
-	Events(ctx context.Context, q api.EventQuery) []api.Event
-	LastProbe(device string) time.Time
-	MACs(ctx context.Context) ([]api.PortMAC, error)
+	mesh     *mesh.Mesh
+	observer *observe.Observer
+	switches *switches.Switches
+	watched  *watched
 }
 
 // New returns a Doctor.
-func New(m *mesh.Mesh, s Sources) *Doctor {
-	d := &Doctor{mesh: m, sources: s, watched: &watched{problems: map[string][]finding.Warning{}}}
+func New(m *mesh.Mesh, o *observe.Observer, s *switches.Switches) *Doctor {
+	d := &Doctor{mesh: m, observer: o, switches: s, watched: &watched{problems: map[string][]finding.Warning{}}}
 	m.ReportStatus(func(h *api.HeadStatus) {
 		h.Findings = append(h.Findings, d.watched.of(testConflict, testRoute, testForwarder, testLimits)...)
 	})
@@ -83,7 +79,7 @@ func (d *Doctor) CheckNetworks(ctx context.Context) api.Checkup {
 			all = append(all, result{Test: testClocks, Head: head, Problem: wrong[head]})
 		}
 	}
-	ports, _ := d.sources.MACs(ctx) // after an error, the edge ports are unknown
+	ports, _ := d.switches.MACs(ctx) // after an error, the edge ports are unknown
 	return explain(all, ports)
 }
 

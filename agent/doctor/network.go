@@ -203,7 +203,7 @@ func (d *Doctor) testWiring(ctx context.Context, all *results) {
 // acceptedOffers returns a problem for each foreign DHCP server whose offers machines have accepted.
 func (d *Doctor) acceptedOffers(ctx context.Context) []result {
 	m, accepted := d.mesh, map[result]bool{}
-	for _, e := range d.sources.Events(ctx, api.EventQuery{Since: m.Clocks.Now().Add(-foreignPeriod), Local: true}) {
+	for _, e := range d.observer.Events(ctx, api.EventQuery{Since: m.Clocks.Now().Add(-foreignPeriod), Local: true}) {
 		if _, isHead := m.View().HeadAt(e.Server); e.Type == api.EventForeign && !isHead && len(accepted) < maxForeign {
 			accepted[result{Test: testDHCP, Head: m.Name, Network: e.Network, Addr: e.Server, Problem: "machines have accepted offers of the server in the last hour"}] = true
 		}
@@ -217,7 +217,7 @@ func (d *Doctor) awaitProbe(ctx context.Context, r *result) error {
 	if !mesh.Sleep(ctx, listenTime) {
 		return ctx.Err()
 	}
-	if d.sources.LastProbe(r.Device).Before(since) {
+	if d.observer.LastProbe(r.Device).Before(since) {
 		r.Problem = "the test requests of the other heads do not arrive at " + r.Device
 	}
 	return nil

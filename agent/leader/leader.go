@@ -28,14 +28,13 @@ const (
 	maxLag = 1000
 )
 
-// Register starts the tasks each time the local head becomes the leader. Call Register before the peer runs.
-func Register(m *mesh.Mesh, s *status.Reporter) {
+// Tasks returns the functions that the local head runs while it leads.
+func Tasks(m *mesh.Mesh, s *status.Reporter) []func(context.Context) error {
 	l := &leader{mesh: m}
 	c := &clock{mesh: m}
 	m.BeforeAdmission = c.catchUp
-	m.Peer.WhileLeader(l.run)
-	m.Peer.WhileLeader(c.run)
-	m.Peer.WhileLeader((&rotation{mesh: m, status: s}).run)
+	r := &rotation{mesh: m, status: s}
+	return []func(context.Context) error{l.run, c.run, r.run}
 }
 
 // leader keeps Raft's configuration and the duties up to date.

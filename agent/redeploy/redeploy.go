@@ -19,7 +19,7 @@ import (
 	"github.com/clustervision/luna/rollout/canary"
 )
 
-// Steps implements [api.RedeployBackend].
+// Steps has the operations of a head for luna node redeploy.
 type Steps struct {
 	// Sent, if not nil, records that a node gets a part of its settings from an inventory.
 	Sent func(inv *inventory.Inventory, n *inventory.Node, part string)

@@ -33,7 +33,7 @@ func (s *Steps) EndLapsedTurns(ctx context.Context) error {
 	return nil
 }
 
-// AddStandings implements [api.TurnBackend].
+// AddStandings completes deployments. If the caller asks for no turns, an unproven canary also becomes a refusal.
 func (s *Steps) AddStandings(inv *inventory.Inventory, all []api.Deployment, asksForTurns bool) {
 	view := canary.NewView(inv, s.mesh.Clocks.Now())
 	for i := range all {
@@ -47,12 +47,12 @@ func (s *Steps) AddStandings(inv *inventory.Inventory, all []api.Deployment, ask
 	}
 }
 
-// Turns implements [api.TurnBackend].
+// Turns handles a request of a rollout.
 func (s *Steps) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error) {
 	return s.turns.Turns(ctx, r)
 }
 
-// Busy implements [api.TurnBackend].
+// Busy returns those of the nodes on which a rollout works.
 func (s *Steps) Busy(inv *inventory.Inventory, nodes []*inventory.Node) []string {
 	busy := []string{}
 	for _, n := range nodes {

@@ -7,9 +7,9 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-func (s *server) bmcSetup() {
+func (s *Server) bmcSetup() {
 	job(s, api.RoleAdmin, "/v1/nodes/{name}/bmc/setup", "Give BMCs the login of their bmcsetup, or new passwords", func(ctx context.Context, _ inventory.Asker, nodes string, r api.PowerRequest, progress func(api.JobEvent)) error {
 		r.Do, r.Interface = api.DoSetup, ""
-		return backend(ctx).Power(ctx, nodes, r, true, progress)
+		return s.Power.Power(ctx, nodes, r, true, progress)
 	})
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-func caRoute(s *server) {
-	on(s, api.RoleReader, "GET", "/v1/ca", "Show the CA certificates of the cluster in PEM", func(ctx context.Context, _ *none) (*body[string], error) {
-		cluster, ok := backend(ctx).View().Cluster()
+func caRoute(s *Server) {
+	on(s, api.RoleReader, "GET", "/v1/ca", "Show the CA certificates of the cluster in PEM", func(context.Context, *none) (*body[string], error) {
+		cluster, ok := s.Mesh.View().Cluster()
 		if !ok {
 			return nil, inventory.NotFound("cluster", "general")
 		}

@@ -11,12 +11,12 @@ import (
 )
 
 // checksFor returns the checks of the local head for the commands of a caller.
-func checksFor(ctx context.Context, b Backend, by api.Caller) checks.Head {
+func (s *Server) checksFor(ctx context.Context, by api.Caller) checks.Head {
 	return checks.Head{
 		Kernels: prepare.KernelNotices,
-		Ports:   b.PortNotices,
+		Ports:   s.Switches.PortNotices,
 		Role:    netbootNeedsAdmin(by),
-		Absent:  func() []string { return absentHeads(ctx, b) },
+		Absent:  func() []string { return s.absentHeads(ctx) },
 	}
 }
 
@@ -33,8 +33,8 @@ func netbootNeedsAdmin(by api.Caller) checks.Check {
 }
 
 // absentHeads returns the heads that miss a change although they can serve nodes.
-func absentHeads(ctx context.Context, b StatusBackend) (names []string) {
-	heads, _ := b.Heads(ctx) // a missing warning must not stop the change
+func (s *Server) absentHeads(ctx context.Context) (names []string) {
+	heads, _ := s.Reporter.Heads(ctx) // a missing warning must not stop the change
 	for _, h := range heads {
 		if h.State != "alive" && !h.Witness {
 			names = append(names, h.Name)

@@ -14,41 +14,30 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// ConsoleBackend connects users with the serial consoles of nodes.
-type ConsoleBackend interface {
-	// OpenConsole connects a user with the serial console of a node. With take, OpenConsole ends the session of another
-	// client of the BMC. With forward, the local head forwards the request to the head with the console.
-	OpenConsole(ctx context.Context, node string, take, forward bool) (io.ReadWriteCloser, error)
-	// Lines returns the last lines of the console of a node, from all heads.
-	Lines(ctx context.Context, node string) []string
-	// ConsoleOutput returns the output that the local head has recorded.
-	ConsoleOutput(node string) (api.ConsoleOutput, error)
-}
-
 const (
 	consoles    = api.PathCommands + "/console/{name}" // for heads
 	consolePath = "/v1/nodes/{name}/console"
 )
 
-func (s *server) consoles() {
+func (s *Server) consoles() {
 	s.openConsole(api.RoleAdmin, consolePath, "Connect to the serial console of a node: the connection changes to the protocol "+api.ConsoleProtocol, true)
 	s.openConsole(api.RoleHead, consoles, "Connect to a serial console that this head holds", false)
 	on(s, api.RoleAdmin, "GET", consolePath, "Show the last lines of the serial console of a node", func(ctx context.Context, in *named) (*body[[]string], error) {
-		if _, ok := backend(ctx).View().Node(in.Name); !ok {
+		if _, ok := s.Mesh.View().Node(in.Name); !ok {
 			return nil, inventory.NotFound("node", in.Name)
 		}
 		reveal(ctx, true)
-		return &body[[]string]{append([]string{}, backend(ctx).Lines(ctx, in.Name)...)}, nil
+		return &body[[]string]{append([]string{}, s.Console.Lines(ctx, in.Name)...)}, nil
 	})
-	on(s, api.RoleHead, "GET", consoles, "Show the console output that this head has recorded", func(ctx context.Context, in *named) (*body[api.ConsoleOutput], error) {
-		o, err := backend(ctx).ConsoleOutput(in.Name)
+	on(s, api.RoleHead, "GET", consoles, "Show the console output that this head has recorded", func(_ context.Context, in *named) (*body[api.ConsoleOutput], error) {
+		o, err := s.Console.ConsoleOutput(in.Name)
 		return &body[api.ConsoleOutput]{o}, err
 	})
 }
 
 // openConsole registers an operation that connects the caller with a serial console. The answer is 101 after the
 // connection to the BMC, or an error.
-func (s *server) openConsole(min api.Role, path, summary string, forward bool) {
+func (s *Server) openConsole(min api.Role, path, summary string, forward bool) {
 	op := operation("POST", path, summary)
 	op.Description = "Role: " + min.String()
 	op.Parameters = []*huma.Param{
@@ -67,7 +56,7 @@ func (s *server) openConsole(min api.Role, path, summary string, forward bool) {
 			return
 		}
 		take, _ := strconv.ParseBool(r.URL.Query().Get("take"))
-		console, err := backend(r.Context()).OpenConsole(r.Context(), r.PathValue("name"), take, forward)
+		console, err := s.Console.OpenConsole(r.Context(), r.PathValue("name"), take, forward)
 		if err != nil {
 			writeError(w, inventory.AsError(err))
 			return
@@ -82,7 +71,7 @@ func (s *server) openConsole(min api.Role, path, summary string, forward bool) {
 		fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n", api.ConsoleProtocol)
 		ctx, cancel := context.WithCancel(context.Background())
 		stop := func() { cancel(); console.Close(); conn.Close() }
-		go served(r.Context()).whileAllowed(ctx, r, min, stop)
+		go s.whileAllowed(ctx, r, min, stop)
 		go func() { defer stop(); _, _ = io.Copy(console, buffered) }()
 		go func() { defer stop(); _, _ = io.Copy(conn, console) }()
 	})

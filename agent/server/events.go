@@ -15,17 +15,8 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// EventBackend returns the observations of the heads.
-type EventBackend interface {
-	// Events returns the selected events of all live heads, the newest last.
-	Events(ctx context.Context, q api.EventQuery) []api.Event
-	// Follow passes the selected events to emit, and then new and changed events. Follow returns when ctx ends, when the
-	// head stops, or after an error of emit.
-	Follow(ctx context.Context, q api.EventQuery, emit func([]api.Event) error)
-}
-
 // eventQuery reads the query of a request.
-func eventQuery(b Backend, v url.Values) (q api.EventQuery, err error) {
+func (s *Server) eventQuery(v url.Values) (q api.EventQuery, err error) {
 	q.Node = v.Get("node")
 	q.Local, _ = strconv.ParseBool(v.Get("local"))
 	if mac := v.Get("mac"); mac != "" {
@@ -39,7 +30,7 @@ func eventQuery(b Backend, v url.Values) (q api.EventQuery, err error) {
 		}
 	}
 	if q.Node != "" && !q.Local { // a remote head may not have new nodes yet
-		_, err = selectNodes(b.View(), "", q.Node)
+		_, err = selectNodes(s.Mesh.View(), "", q.Node)
 	}
 	return q, err
 }
@@ -48,7 +39,7 @@ func eventQuery(b Backend, v url.Values) (q api.EventQuery, err error) {
 const maxFollowers = 20
 
 // events registers the list of events. The answer has one Event in JSON on each line.
-func (s *server) events() {
+func (s *Server) events() {
 	const summary = "List what the heads have observed of nodes and unknown machines"
 	op := operation("GET", api.PathEvents, summary)
 	op.Description = "Role: " + api.RoleReader.String()
@@ -69,8 +60,7 @@ func (s *server) events() {
 	s.api.OpenAPI().AddOperation(&op)
 	s.mux.permit("GET", api.PathEvents, summary, api.RoleReader)
 	s.mux.HandleFunc("GET "+api.PathEvents, func(w http.ResponseWriter, r *http.Request) {
-		h := served(r.Context())
-		q, err := eventQuery(h.b, r.URL.Query())
+		q, err := s.eventQuery(r.URL.Query())
 		if err != nil {
 			writeError(w, inventory.AsError(err))
 			return
@@ -86,17 +76,17 @@ func (s *server) events() {
 			return http.NewResponseController(w).Flush()
 		}
 		if follow, _ := strconv.ParseBool(r.URL.Query().Get("follow")); follow {
-			defer h.followers.Add(-1)
-			if h.followers.Add(1) > maxFollowers && caller(r.Context()).Role < api.RoleAdmin { // readers cannot lock out administrators
+			defer s.followers.Add(-1)
+			if s.followers.Add(1) > maxFollowers && caller(r.Context()).Role < api.RoleAdmin { // readers cannot lock out administrators
 				writeError(w, inventory.Errorf(inventory.KindRefused, "", "", "%d clients already follow the events on this head: use a different head", maxFollowers))
 				return
 			}
 			ctx, cancel := context.WithCancel(r.Context())
 			defer cancel()
-			go h.whileAllowed(ctx, r, api.RoleReader, cancel)
-			h.b.Follow(ctx, q, emit)
+			go s.whileAllowed(ctx, r, api.RoleReader, cancel)
+			s.Observer.Follow(ctx, q, emit)
 			return
 		}
-		_ = emit(h.b.Events(r.Context(), q)) // an error means a closed connection
+		_ = emit(s.Observer.Events(r.Context(), q)) // an error means a closed connection
 	})
 }

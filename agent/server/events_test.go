@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"fmt"
@@ -59,7 +59,7 @@ func TestInvalidEventQueries(t *testing.T) {
 			t.Errorf("%s: %d %s", query, status, answer)
 		}
 	}
-	if status, answer, _ := h.ask(api.RoleReader, http.MethodGet, api.PathEvents+"?node=node001", ""); status != http.StatusOK || answer != "" {
+	if status, answer, _ := h.ask(api.RoleReader, http.MethodGet, api.PathEvents+"?node=node001&since=2999-01-01T00:00:00Z", ""); status != http.StatusOK || answer != "" {
 		t.Errorf("no events: %d %s", status, answer)
 	}
 }

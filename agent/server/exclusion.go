@@ -59,14 +59,14 @@ type exclusionKey struct{}
 
 // checkingExclusions returns a handler that warns about the unknown exclusions of a request. The warning is a header, because lists
 // and streams have no place for it.
-func checkingExclusions(do http.HandlerFunc) http.HandlerFunc {
+func (s *Server) checkingExclusions(do http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		list := selectionOf(r)
 		if list == "" {
 			do(w, r)
 			return
 		}
-		unknown := unknownExclusions(backend(r.Context()).View(), list)
+		unknown := unknownExclusions(s.Mesh.View(), list)
 		if len(unknown) > 0 {
 			text := excludesNothing(unknown)
 			w.Header().Set(api.WarningHeader, hostlist.UnknownExclusion+": "+text)

@@ -13,11 +13,11 @@ import (
 
 // keepUnknown adds the present values that the client of a request does not know to its document. Only a replaced interface and a
 // pruned type need this, because a missing field keeps its value otherwise.
-func keepUnknown(ctx context.Context, d *inventory.Document, mode inventory.Mode) {
+func (s *Server) keepUnknown(ctx context.Context, d *inventory.Document, mode inventory.Mode) {
 	format := ctx.Value(formatKey{}).(int)
 	newest := sync.OnceValue(func() *inventory.Inventory {
-		_ = backend(ctx).Fresh(ctx) // without a leader, the change fails later with a better error
-		return backend(ctx).View()
+		_ = s.Mesh.Fresh(ctx) // without a leader, the change fails later with a better error
+		return s.Mesh.View()
 	})
 	if mode == inventory.ModeReplace || mode == inventory.ModePrune {
 		keepInterfaceFields(d, format, newest)

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"reflect"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -24,7 +22,6 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/backup"
-	"github.com/clustervision/luna/node/templates"
 )
 
 func refusalOf(c api.Caller) *inventory.Error {
@@ -88,35 +85,10 @@ func refuse(err error) error {
 
 type callerKey struct{}
 
-// server has the routes of the API. All handlers of a process share it, so the routes keep their state in a [servedHead].
-type server struct {
-	api huma.API
-	mux *routes
-}
-
-// servedHead is the state of one [Handler]. The context of each request has it.
-type servedHead struct {
-	b        Backend
-	identify func(*http.Request) api.Caller // see Handler
-
-	followers atomic.Int64 // clients that follow events
-	undos     undoChecks
-	renderers templates.Cache
-	recent    sync.Map // key to *recentAnswer: see recently
-}
-
-type servedKey struct{}
-
-// served returns the head that answers a request.
-func served(ctx context.Context) *servedHead { return ctx.Value(servedKey{}).(*servedHead) }
-
-// backend returns the backend that answers a request.
-func backend(ctx context.Context) Backend { return served(ctx).b }
-
 // whileAllowed calls end when the caller of a long request no longer has the role, for example because the credential was revoked.
 // whileAllowed returns when ctx ends.
-func (h *servedHead) whileAllowed(ctx context.Context, r *http.Request, min api.Role, end func()) {
-	for h.identify(r).Role >= min {
+func (s *Server) whileAllowed(ctx context.Context, r *http.Request, min api.Role, end func()) {
+	for s.Identify(r).Role >= min {
 		select {
 		case <-ctx.Done():
 			return
@@ -129,67 +101,16 @@ func (h *servedHead) whileAllowed(ctx context.Context, r *http.Request, min api.
 // roleInterval is the time between two checks of the role during a long request.
 const roleInterval = time.Second
 
-// servers has a server for each version in the description of the API.
-var servers = struct {
-	sync.Mutex
-	byVersion map[string]*server
-}{byVersion: map[string]*server{}}
-
-// sharedServer registers the routes only once, because that is most of the work for a new handler.
-func sharedServer(version string) *server {
-	servers.Lock()
-	defer servers.Unlock()
-	if servers.byVersion[version] == nil {
-		servers.byVersion[version] = newServer(version)
-	}
-	return servers.byVersion[version]
-}
-
-func newServer(version string) *server {
-	setErrorFormat()
-	s := &server{}
-	mux := &routes{ServeMux: http.NewServeMux()}
-	s.api, s.mux = humago.New(mux, describe(version)), mux
-	s.cluster()
-	s.credentials()
-	s.objects()
-	s.heads()
-	s.events()
-	s.switches()
-	s.history()
-	documentRoutes(s)
-	s.exports()
-	s.jobs()
-	s.power()
-	redfishRoutes(s)
-	syncRoutes(s)
-	redeployRoutes(s)
-	turnRoutes(s)
-	diskRoutes(s)
-	addressRoutes(s)
-	nameRoutes(s)
-	s.consoles()
-	s.headJobs()
-	s.why()
-	s.doctor()
-	s.web()
-	reportRoutes(s)
-	return s
-}
-
-// Handler serves the API of a head, and writes the audit log to log. identify returns the caller of a request, by
-// the connection and the present inventory of the head.
-func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Request) api.Caller) http.Handler {
-	mux := sharedServer(version).mux
-	h := &servedHead{b: b, identify: identify}
-	auditor := audit.NewAuditor(log)
+// handler identifies the caller of each request, passes the request to its route, and writes the audit log.
+func (s *Server) handler() http.Handler {
+	auditor := audit.NewAuditor(s.Config.Logger)
 	origin := http.NewCrossOriginProtection() // a browser sends the client certificate with requests of every web page
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := origin.Check(r); err != nil {
 			writeError(w, inventory.Errorf(inventory.KindDenied, "", "", "the request comes from a web page of another site: %v", err))
 			return
 		}
-		c := identify(r)
+		c := s.Identify(r)
 		a, out := &audit.Action{}, &audit.Answer{ResponseWriter: w}
 		defer func() {
 			if cause := recover(); cause != nil {
@@ -200,16 +121,15 @@ func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Re
 		}()
 		limitRequest(r, c.Role)
 		ctx := audit.With(r.Context(), a)
-		ctx = context.WithValue(ctx, servedKey{}, h)
 		if isDry(r) {
 			ctx = context.WithValue(ctx, dryRunKey{}, true)
 		}
-		ctx, answered := h.refresh(ctx, out, r, c)
+		ctx, answered := s.refresh(ctx, out, r, c)
 		if answered {
 			return
 		}
 		if isCredential(c.Role) {
-			c = identify(r) // the credential may be revoked in the newest state
+			c = s.Identify(r) // the credential may be revoked in the newest state
 		}
 		if c.Role == api.RoleNobody {
 			out.Header().Set("Connection", "close") // also of HTTP/2: a caller without a certificate gets a single answer
@@ -225,23 +145,23 @@ func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Re
 		}
 		ctx = context.WithValue(ctx, formatKey{}, format)
 		ctx = context.WithValue(ctx, callerKey{}, c)
-		mux.ServeHTTP(out, r.WithContext(ctx))
+		s.mux.ServeHTTP(out, r.WithContext(ctx))
 	})
 }
 
 // refresh updates the inventory of the local head if the answer or the rights of the caller depend on the newest
 // state. answered reports whether refresh has refused the request.
-func (h *servedHead) refresh(ctx context.Context, w http.ResponseWriter, r *http.Request, c api.Caller) (_ context.Context, answered bool) {
-	if c.Role == api.RoleNobody {
+func (s *Server) refresh(ctx context.Context, w http.ResponseWriter, r *http.Request, c api.Caller) (_ context.Context, answered bool) {
+	if c.Role == api.RoleNobody || s.Mesh == nil {
 		return ctx, false
 	}
 	if !needsFreshState(r) {
 		if r.Method != http.MethodGet && isCredential(c.Role) {
-			_ = h.b.Fresh(ctx) // without a leader, the change fails later with a better error
+			_ = s.Mesh.Fresh(ctx) // without a leader, the change fails later with a better error
 		}
 		return mesh.WithStale(ctx, func(why string) { addStale(w, oneLine(why)) }), false
 	}
-	switch err := h.b.Fresh(ctx).(type) { //nolint:errorlint // a wrapped *inventory.Error is only the cause of a stale state
+	switch err := s.Mesh.Fresh(ctx).(type) { //nolint:errorlint // a wrapped *inventory.Error is only the cause of a stale state
 	case nil:
 	case *inventory.Error:
 		if r.Method == http.MethodGet { // a dry run continues, and returns the error of the change
@@ -300,7 +220,7 @@ type none struct{}
 type body[T any] struct{ Body T }
 
 // on registers an operation for callers with at least the role min: see Permission.
-func on[I, O any](s *server, min api.Role, method, path, summary string, do func(ctx context.Context, in *I) (*O, error)) {
+func on[I, O any](s *Server, min api.Role, method, path, summary string, do func(ctx context.Context, in *I) (*O, error)) {
 	op := operation(method, path, summary)
 	writes := reflect.TypeFor[O]() == reflect.TypeFor[body[api.Written]]()
 	if writes {

@@ -1,9 +1,7 @@
-package server
+package server_test
 
 import (
-	"context"
 	"encoding/json"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -13,21 +11,10 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// emptyHead is a head before luna cluster init. The tests call no other methods of Backend.
-type emptyHead struct{ Backend }
-
-func (emptyHead) Fresh(context.Context) error { return nil }
-
-func (emptyHead) Prepare(context.Context, inventory.Command) (inventory.Command, error) {
-	return nil, inventory.NotFound("cluster", "general")
-}
-
-func (emptyHead) View() *inventory.Inventory { return inventory.Empty() }
-
 // TestClientReturnsErrorsOfHead verifies that the client returns the kind and the text of an error from the head.
 func TestClientReturnsErrorsOfHead(t *testing.T) {
-	role := api.RoleAdmin
-	srv := httptest.NewServer(Handler(emptyHead{}, "test", slog.New(slog.DiscardHandler), func(*http.Request) api.Caller { return api.Caller{Name: "eve", Role: role} }))
+	h := newEmptyHead(t)
+	srv := httptest.NewServer(h.Agent)
 	defer srv.Close()
 	c := &api.Client{HTTP: srv.Client(), Base: srv.URL}
 
@@ -38,11 +25,11 @@ func TestClientReturnsErrorsOfHead(t *testing.T) {
 	if _, err := c.Init(t.Context(), map[string]any{"frontend_address": "10.30.255.254"}); inventory.AsError(err).Kind != inventory.KindDenied {
 		t.Errorf("init from afar: %v", err)
 	}
-	role = api.RoleNobody
+	h.role = api.RoleNobody
 	if _, err := c.Networks(t.Context()); inventory.AsError(err).Kind != inventory.KindDenied {
 		t.Errorf("without a certificate: %v", err)
 	}
-	role = api.RoleAdmin
+	h.role = api.RoleAdmin
 	resp, err := srv.Client().Post(srv.URL+"/v1/networks/n", "application/json", strings.NewReader(`{"network":"10.30.0.0/16","colour":1}`))
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +41,7 @@ func TestClientReturnsErrorsOfHead(t *testing.T) {
 }
 
 func TestOpenAPIIsServed(t *testing.T) {
-	srv := httptest.NewServer(Handler(emptyHead{}, "test", slog.New(slog.DiscardHandler), func(*http.Request) api.Caller { return api.Caller{Name: "admin", Role: api.RoleAdmin} }))
+	srv := httptest.NewServer(newEmptyHead(t).Agent)
 	defer srv.Close()
 	resp, err := srv.Client().Get(srv.URL + "/v1/openapi.json")
 	if err != nil {
@@ -75,10 +62,9 @@ func errorIn(t *testing.T, resp *http.Response) (e *inventory.Error) {
 	return e
 }
 
-// request sends a request to a head without an inventory, and returns the error.
-func request(t *testing.T, method, path, body string, header map[string]string) *inventory.Error {
+// request sends a request to the head, and returns the error.
+func (h *head) request(t *testing.T, method, path, body string, header map[string]string) *inventory.Error {
 	t.Helper()
-	h := Handler(emptyHead{}, "test", slog.New(slog.DiscardHandler), func(*http.Request) api.Caller { return api.Caller{Name: "eve", Role: api.RoleAdmin} })
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	for k, v := range header {
@@ -92,6 +78,7 @@ func request(t *testing.T, method, path, body string, header map[string]string) 
 // TestRequestLimits verifies the limits for the size of a request, the number of JSON values and the length of
 // names.
 func TestRequestLimits(t *testing.T) {
+	h := newEmptyHead(t)
 	const limit = "at most 64 MB and 2000000 values"
 	for name, tc := range map[string]struct{ method, path, body, want string }{
 		"many values":        {"POST", "/v1/groups/g", "[" + strings.Repeat("{},", 1_000_000) + "{}]", limit},
@@ -102,7 +89,7 @@ func TestRequestLimits(t *testing.T) {
 		"a text full of '{'": {"POST", "/v1/document", `{"luna":1,"cluster":{"comment":"` + strings.Repeat("{", 2_000_001) + `"}}`, "does not exist"},
 		"a long name":        {"POST", "/v1/nodes/" + strings.Repeat("a", 60_000) + "[1-99999]", `{"group":"g"}`, "more than 63 characters"},
 	} {
-		if e := request(t, tc.method, tc.path, tc.body, nil); !strings.Contains(e.Text, tc.want) {
+		if e := h.request(t, tc.method, tc.path, tc.body, nil); !strings.Contains(e.Text, tc.want) {
 			t.Errorf("%s: got %.200s, want %s", name, e.Text, tc.want)
 		}
 	}
@@ -110,9 +97,10 @@ func TestRequestLimits(t *testing.T) {
 
 // TestLastValueOfKeyCounts verifies that a request may repeat a key, as in all releases.
 func TestLastValueOfKeyCounts(t *testing.T) {
+	h := newEmptyHead(t)
 	const repeated = `{"object":"colour","object":"node","name":"a","newname":"b"}`
 	const plain = `{"object":"node","name":"a","newname":"b"}`
-	got, want := request(t, "POST", "/v1/rename", repeated, nil), request(t, "POST", "/v1/rename", plain, nil)
+	got, want := h.request(t, "POST", "/v1/rename", repeated, nil), h.request(t, "POST", "/v1/rename", plain, nil)
 	if got.Text != want.Text || !strings.Contains(want.Text, "does not exist") {
 		t.Errorf("got %v, want %v", got, want)
 	}
@@ -121,32 +109,11 @@ func TestLastValueOfKeyCounts(t *testing.T) {
 // TestCrossSiteRequestsAreRefused verifies that web pages of foreign sites cannot use the API. A browser sends the
 // client certificate with the requests of every page.
 func TestCrossSiteRequestsAreRefused(t *testing.T) {
+	h := newEmptyHead(t)
 	for site, refused := range map[string]bool{"cross-site": true, "same-origin": false} {
-		e := request(t, "POST", "/v1/log/1/undo", "", map[string]string{"Sec-Fetch-Site": site, "Content-Type": "text/plain"})
+		e := h.request(t, "POST", "/v1/log/1/undo", "", map[string]string{"Sec-Fetch-Site": site, "Content-Type": "text/plain"})
 		if (e.Kind == inventory.KindDenied) != refused {
 			t.Errorf("%s: %v", site, e)
-		}
-	}
-}
-
-// TestInvalidDocument verifies that the error names the object and the field.
-func TestInvalidDocument(t *testing.T) {
-	for text, want := range map[string]string{
-		`{"luna":1,"nodes":{"node001":{"port":1}}}`:                       "node 'node001': field 'port': a text is needed, not a JSON number",
-		`{"luna":1,"nodes":{"a":{},"b":{"mac":"zz"}}}`:                    "node 'b': field 'mac': Invalid MAC address 'zz'",
-		`{"luna":1,"nodes":{"b":{"interfaces":{"BOOTIF":{"4":"10.1"}}}}}`: "node 'b': field 'interfaces': ",
-		`{"luna":1,"switches":{"sw1":{"colour":1}}}`:                      `switch 'sw1': unknown field "colour"`,
-		`{"luna":1,"groups":{"g":{"interfaces":[]}}}`:                     "group 'g': field 'interfaces': an object with fields is needed, not a JSON array",
-		`{"luna":1,"cluster":{"nodedigits":"3"}}`:                         "the input cannot be read: field 'nodedigits': a number is needed, not a JSON string",
-		`{"luna":1,"nodes":["a"]}`:                                        "nodes of the input: an object with fields is needed, not a JSON array",
-		`{"luna":1,"nodes":{"a":"x"}}`:                                    "node 'a': an object with fields is needed, not a JSON string",
-		`{"luna":"1"}`:                                                    "the input cannot be read: luna cannot be a JSON string",
-		`[]`:                                                              "the input cannot be read: a document cannot be a JSON array",
-		`{"luna":1,"colours":{}}`:                                         `the input cannot be read: unknown field "colours"`,
-		`{"luna":1`:                                                       "the input cannot be read: ",
-	} {
-		if err := readDocument([]byte(text), &inventory.Document{}); err == nil || !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("%s: %v, want %s", text, err, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/clustervision/luna/agent/config"
+	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
 )
 
@@ -20,7 +22,11 @@ var update = flag.Bool("update", false, "write docs/openapi.yaml anew")
 // TestTheFileOfTheAPI verifies that docs/openapi.yaml is the description served by heads.
 func TestTheFileOfTheAPI(t *testing.T) {
 	const file = "../../docs/openapi.yaml"
-	srv := httptest.NewServer(Handler(emptyHead{}, "1", slog.New(slog.DiscardHandler), func(*http.Request) api.Caller { return api.Caller{Name: "admin", Role: api.RoleAdmin} }))
+	s := &server.Server{
+		Config:   &config.Config{Version: "1", Logger: slog.New(slog.DiscardHandler)},
+		Identify: func(*http.Request) api.Caller { return api.Caller{Name: "admin", Role: api.RoleAdmin} },
+	}
+	srv := httptest.NewServer(s.Handler())
 	defer srv.Close()
 	resp, err := srv.Client().Get(srv.URL + "/v1/openapi.yaml")
 	if err != nil {

@@ -25,10 +25,10 @@ type nodeTableQuery struct {
 	Page    int    `query:"page" minimum:"1" default:"1" doc:"number of the page"`
 }
 
-func (s *server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[api.NodeTable], error) {
-	rows, _ := recently(ctx, "rows", func() ([]api.NodeRow, error) {
-		states := backend(ctx).BriefStates(ctx, nil)
-		return nodeRowsOf(backend(ctx).View(), states), nil
+func (s *Server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[api.NodeTable], error) {
+	rows, _ := recently(ctx, s, "rows", func() ([]api.NodeRow, error) {
+		states := s.Reporter.BriefStates(ctx, nil)
+		return nodeRowsOf(s.Mesh.View(), states), nil
 	})
 	table, err := q.table(rows.Body)
 	return &body[api.NodeTable]{table}, err

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"testing"
@@ -6,8 +6,8 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
+	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -15,14 +15,10 @@ import (
 // TestOverview verifies the rows and the counters of an overview.
 func TestOverview(t *testing.T) {
 	h, now := newFullHead(t), time.Unix(1800000000, 0)
-	for _, c := range []inventory.Command{
+	h.Do(t,
 		kit.AddNodes{Group: "compute", Names: []string{"node002", "node003"}, Tags: []string{"rack10"}},
 		kit.AddNodes{Group: "compute", Names: []string{"node004"}, Tags: []string{"gpu", "rack2"}},
-	} {
-		if r, err := h.Propose(t.Context(), inventory.Asker{}, c); err != nil || r.Error != nil {
-			t.Fatal(err, r.Error)
-		}
-	}
+	)
 	slow := state.NodeState{Name: "node003", State: state.Booting, Stage: "install.download", Since: now.Add(-time.Hour)}
 	states := []state.NodeState{
 		{Name: "node001", State: state.Up, Since: now.Add(-time.Minute)},
@@ -41,7 +37,7 @@ func TestOverview(t *testing.T) {
 		"tag":    {{Name: "", Nodes: []string{"node001"}, States: "u"}, {Name: "gpu", Nodes: []string{"node004"}, States: "u"}, {Name: "rack2", Nodes: []string{"node004"}, States: "u"}, {Name: "rack10", Nodes: []string{"node002", "node003"}, States: "fb"}},
 	} {
 		want.Rows = rows
-		if diff := gocmp.Diff(want, overviewOf(h.View(), states, by, now)); diff != "" {
+		if diff := gocmp.Diff(want, server.OverviewOf(h.View(), states, by, now)); diff != "" {
 			t.Errorf("by %s:\n%s", by, diff)
 		}
 	}

@@ -58,6 +58,7 @@ func denied(c api.Caller, need api.Role) *inventory.Error {
 type routes struct {
 	*http.ServeMux
 	permissions []Permission
+	wrap        func(http.HandlerFunc) http.HandlerFunc // applies to each permitted request
 }
 
 // permit sets the permission of an operation. Call permit before the registration of the operation.
@@ -75,7 +76,7 @@ func (m *routes) HandleFunc(pattern string, do func(http.ResponseWriter, *http.R
 		m.permit(method, path, "Describe the API", api.RoleReader)
 	}
 	p := m.permissions[at]
-	do = checkingExclusions(do)
+	do = m.wrap(do)
 	m.ServeMux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		c := caller(r.Context())
 		audit.Of(r.Context()).Begin(pattern, r.PathValue("name"))

@@ -1,10 +1,8 @@
-package server
+package server_test
 
 import (
 	"bytes"
 	"cmp"
-	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -13,17 +11,18 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	gocmp "github.com/google/go-cmp/cmp"
-	"github.com/hashicorp/raft"
 
-	"github.com/clustervision/luna/agent/audit"
+	"github.com/clustervision/luna/agent/config"
+	"github.com/clustervision/luna/agent/server"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/fsm"
+	_ "github.com/clustervision/luna/internal/isolated"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
 )
 
@@ -33,30 +32,58 @@ const secret = "Secret4711"
 // scriptOutput is the output of a failed script.
 const scriptOutput = "+ curl -u luna:Word0815"
 
-// fullHead has the real state machine with an object of each type. The methods for other parts of a head return
-// secret.
-type fullHead struct {
-	Backend
-	machine *fsm.Machine
-	index   uint64
-	handler http.Handler
-	role    api.Role     // of the caller
-	log     bytes.Buffer // the audit log
+// head is a real head whose callers can have any role.
+type head struct {
+	*agenttest.Head
+	role api.Role // of the caller
+	log  auditLog
 }
 
-func newFullHead(t *testing.T) *fullHead {
-	h := &fullHead{machine: fsm.New()}
-	h.handler = Handler(h, "test", slog.New(slog.NewTextHandler(&h.log, &slog.HandlerOptions{Level: slog.LevelError})),
-		func(*http.Request) api.Caller { return api.Caller{Name: "eve", From: "192.0.2.7", Role: h.role} })
+// auditLog keeps the audit lines of a log.
+type auditLog struct {
+	mu    sync.Mutex
+	lines strings.Builder
+}
+
+func (l *auditLog) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if bytes.Contains(line, []byte("msg=audit")) {
+		l.lines.Write(line)
+	}
+	return len(line), nil
+}
+
+// take returns the lines since the last call.
+func (l *auditLog) take() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	defer l.lines.Reset()
+	return l.lines.String()
+}
+
+// newEmptyHead returns a head with an empty inventory.
+func newEmptyHead(t *testing.T) *head {
+	h := &head{role: api.RoleAdmin}
+	h.Head = agenttest.Quiet(t, func(c *config.Config) {
+		c.Logger = slog.New(slog.NewTextHandler(&h.log, &slog.HandlerOptions{Level: slog.LevelError}))
+	})
+	h.Server().Identify = func(*http.Request) api.Caller { return api.Caller{Name: "eve", From: "192.0.2.7", Role: h.role} }
+	return h
+}
+
+// newFullHead returns a head with an object of each type.
+func newFullHead(t *testing.T) *head {
+	h := newEmptyHead(t)
 	text, yes := secret, netip.MustParseAddr("10.30.255.254")
 	key := bytes.Repeat([]byte("k"), 32)
-	for _, c := range []inventory.Command{
+	h.Do(t,
 		inventory.InitCluster{
 			Cluster: inventory.Cluster{
 				UUID: "0123", ClusterSettings: kit.Settings("10.30.255.254"),
 				Secrets: inventory.Secrets{CACert: "public, as in each credential", CAKey: secret, GossipKey: key, BootKey: key},
 			},
-			Head: inventory.Head{Name: "h1", Address: yes},
+			Head: inventory.Head{Name: "h1", Address: yes, Addresses: []netip.Prefix{netip.PrefixFrom(yes, 16)}},
 		},
 		kit.AddNetwork{Name: "cluster", Prefix: netip.MustParsePrefix("10.30.0.0/16"), NSHostname: "h1", NSIP: yes},
 		kit.AddOSImage{Name: "compute", Path: "/tree", KernVer: "6.1"},
@@ -68,141 +95,32 @@ func newFullHead(t *testing.T) *fullHead {
 		inventory.IssueCredential{Credential: inventory.Credential{
 			Name: "bob", Role: "reader", Key: strings.Repeat("a", 64), Created: time.Unix(0, 0), Expires: time.Unix(3600, 0),
 		}},
-	} {
-		if r, err := h.Propose(t.Context(), inventory.Asker{}, c); err != nil || r.Error != nil {
-			t.Fatalf("%s: %v %v", inventory.Verb(c), err, r.Error)
-		}
-	}
+	)
 	return h
 }
 
-func (h *fullHead) View() *inventory.Inventory { return h.machine.View() }
-
-func (h *fullHead) Propose(ctx context.Context, by inventory.Asker, c inventory.Command) (inventory.Result, error) {
-	h.index++
-	c, err := kit.Translate(h.View(), c)
-	if err == nil {
-		err = h.View().CheckRequest(c)
-	}
-	if err != nil {
-		return inventory.Result{}, err
-	}
-	b, err := inventory.Envelope{Asker: by, Command: c}.Encode()
-	if err != nil {
-		return inventory.Result{}, err
-	}
-	r := h.machine.Apply(&raft.Log{Index: h.index, Data: b}).(inventory.Result)
-	if e, ok := h.View().Entry(r.Entry); ok && r.Entry != 0 {
-		audit.LogChange(ctx, slog.New(slog.DiscardHandler), e)
-	}
-	return r, nil
-}
-
-func (h *fullHead) Preview(by inventory.Asker, c inventory.Command) (inventory.Result, []inventory.Change, *inventory.Inventory, error) {
-	r, changes, then := h.machine.Preview(inventory.Envelope{Asker: by, Command: c})
-	return r, changes, then, nil
-}
-
-func (*fullHead) MACs(context.Context) ([]api.PortMAC, error) { return nil, nil }
-func (*fullHead) Tables(context.Context) (json.RawMessage, error) {
-	return json.RawMessage("[]"), nil
-}
-
-func (*fullHead) Events(context.Context, api.EventQuery) []api.Event { return nil }
-
-func (*fullHead) Why(context.Context, []string) []api.Finding {
-	return []api.Finding{{Output: []string{scriptOutput}}}
-}
-func (*fullHead) CheckNetworks(context.Context) api.Checkup { return api.Checkup{} }
-func (*fullHead) TestNetworks(context.Context) (json.RawMessage, error) {
-	return json.RawMessage("[]"), nil
-}
-
-func (*fullHead) WebLink(context.Context, api.Caller) (api.WebLink, error) {
-	return api.WebLink{}, nil
-}
-
-func (*fullHead) Fresh(context.Context) error { return nil }
-func (*fullHead) Prepare(_ context.Context, c inventory.Command) (inventory.Command, error) {
-	return c, nil
-}
-func (*fullHead) PortNotices(inventory.Command, *inventory.Inventory, *inventory.Inventory) ([]string, error) {
-	return nil, nil
-}
-
-func (*fullHead) Self(context.Context) (api.HeadStatus, error)       { return api.HeadStatus{}, nil }
-func (*fullHead) Heads(context.Context) ([]api.Head, error)          { return nil, nil }
-func (*fullHead) Status(context.Context) (api.ClusterStatus, error)  { return api.ClusterStatus{}, nil }
-func (*fullHead) Safe(context.Context, string) (api.Safety, error)   { return api.Safety{}, nil }
-func (*fullHead) Rotation(context.Context) (api.Rotation, error)     { return api.Rotation{}, nil }
-func (*fullHead) Machines(context.Context) []api.Machine             { return nil }
-func (*fullHead) States(context.Context, []string) []state.NodeState { return nil }
-func (*fullHead) Kernels(string) ([]string, error)                   { return nil, nil }
-func (*fullHead) KnownHosts([]*inventory.Node) api.KnownHosts        { return api.KnownHosts{} }
-func (*fullHead) Zones(context.Context, bool) (api.Exported, error)  { return api.Exported{}, nil }
-func (*fullHead) Backup(context.Context) ([]byte, error)             { return []byte(secret), nil }
-func (*fullHead) Script(*inventory.Node, string) (string, error)     { return secret, nil }
-func (*fullHead) ReadIndex(context.Context) (uint64, error)          { return 0, nil }
-func (*fullHead) Metrics(context.Context) ([]byte, error)            { return nil, nil }
-func (*fullHead) Lines(context.Context, string) []string             { return []string{secret} }
-func (*fullHead) ConsoleOutput(string) (api.ConsoleOutput, error)    { return api.ConsoleOutput{}, nil }
-
-func (*fullHead) DHCPConfig(bool) (api.Exported, error) {
-	return api.Exported{Notices: []string{secret}}, nil
-}
-
-func (*fullHead) BriefStates(context.Context, []string) []state.NodeState { return nil }
-func (*fullHead) HeadLog(context.Context, *inventory.Head) (api.HeadLog, error) {
-	return api.HeadLog{}, nil
-}
-
-func (*fullHead) NodePorts(context.Context, string) ([]api.NodePort, error)            { return nil, nil }
-func (*fullHead) Deployments(*inventory.Inventory, []*inventory.Node) []api.Deployment { return nil }
-func (*fullHead) AddStandings(*inventory.Inventory, []api.Deployment, bool)            {}
-func (*fullHead) Busy(*inventory.Inventory, []*inventory.Node) []string                { return nil }
-func (*fullHead) Kexec(*inventory.Node) (api.Kexec, error)                             { return api.Kexec{}, nil }
-
-func (*fullHead) BMCFacts(context.Context, []*inventory.Node) map[string]inventory.BMCFacts {
-	return nil
-}
-
-func (*fullHead) Packages(context.Context, string, string) (api.ImagePackages, error) {
-	return api.ImagePackages{}, nil
-}
-
-func (*fullHead) DiffVersions(context.Context, string, string, string, bool) (api.VersionDiff, error) {
-	return api.VersionDiff{}, nil
-}
-
 // ask sends a request with a role, and returns the status, the answer and the audit log.
-func (h *fullHead) ask(role api.Role, method, path, body string) (status int, answer, audit string) {
+func (h *head) ask(role api.Role, method, path, body string) (status int, answer, audit string) {
 	h.role = role
-	h.log.Reset()
+	h.log.take()
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	if body != "" {
 		r.Header.Set("Content-Type", "application/json")
 	}
 	w := httptest.NewRecorder()
-	h.handler.ServeHTTP(w, r)
-	return w.Code, w.Body.String(), h.log.String()
-}
-
-// permissions lists the permission of every registered operation, sorted by path.
-func permissions() []Permission {
-	m := newServer("test").mux
-	slices.SortStableFunc(m.permissions, func(a, b Permission) int { return strings.Compare(a.Path, b.Path) })
-	return m.permissions
+	h.ServeHTTP(w, r)
+	return w.Code, w.Body.String(), h.log.take()
 }
 
 var everyRole = []api.Role{api.RoleNobody, api.RoleReader, api.RoleOperator, api.RoleAdmin, api.RoleLocal, api.RoleHead}
 
 // pathOf replaces the parameters of a path with the names of existing objects.
-func pathOf(p Permission) string {
+func pathOf(p server.Permission) string {
 	name := map[string]string{
 		"credentials": "bob", "networks": "cluster", "osimages": "compute", "groups": "compute", "bmcsetups": "base",
 		"switches": "sw1", "nodes": "node001", "heads": "h1",
 	}[strings.Split(p.Path+"/", "/")[2]]
-	return strings.NewReplacer("{name}", cmp.Or(name, "x"), "{id}", "6", "{step}", "install").Replace(p.Path)
+	return strings.NewReplacer("{name}", cmp.Or(name, "x"), "{id}", "6", "{step}", "boot").Replace(p.Path)
 }
 
 // TestEveryRouteRequiresItsRole sends a request to each registered route with each role, and verifies that
@@ -210,7 +128,7 @@ func pathOf(p Permission) string {
 func TestEveryRouteRequiresItsRole(t *testing.T) {
 	h := newFullHead(t)
 	index := h.View().Index
-	for _, p := range permissions() {
+	for _, p := range server.Permissions() {
 		for _, role := range everyRole {
 			path := pathOf(p)
 			if p.Method != http.MethodGet {
@@ -219,10 +137,10 @@ func TestEveryRouteRequiresItsRole(t *testing.T) {
 			status, answer, audit := h.ask(role, p.Method, path, "")
 			allowed := p.Allows(role) && role != api.RoleNobody || p.Path == api.PathAdmissions
 			if allowed == (status == http.StatusForbidden) {
-				t.Errorf("%s as %s: %d %s", p.pattern(), role, status, answer)
+				t.Errorf("%s as %s: %d %s", p.Pattern(), role, status, answer)
 			}
 			if !allowed && role != api.RoleNobody && !strings.Contains(audit, `result="denied`) {
-				t.Errorf("%s as %s is not in the audit log: %q", p.pattern(), role, audit)
+				t.Errorf("%s as %s is not in the audit log: %q", p.Pattern(), role, audit)
 			}
 		}
 	}
@@ -231,29 +149,36 @@ func TestEveryRouteRequiresItsRole(t *testing.T) {
 	}
 }
 
+// secretAnswers are the paths whose answers count as secrets, whatever they contain.
+var secretAnswers = []string{"/v1/backup", "/v1/dhcpd", "/v1/nodes/{name}/console", "/v1/nodes/{name}/script/{step}"}
+
 // TestSecretsAreForAdmins reads every route with each role, with and without secrets=true. The test verifies that
 // only admins and root receive secrets, and that the audit log has a line for each such request.
 func TestSecretsAreForAdmins(t *testing.T) {
 	h := newFullHead(t)
+	if status, answer, _ := h.ask(api.RoleAdmin, "PATCH", "/v1/networks/cluster", `{"dhcp":true,"dhcp_range":"10.30.128.1-10.30.128.9"}`); status != http.StatusOK {
+		t.Fatal(answer)
+	}
 	var shown []string
-	for _, p := range permissions() {
+	for _, p := range server.Permissions() {
 		if p.Method != http.MethodGet {
 			continue
 		}
 		for _, query := range []string{"", "?secrets=true", "?secrets=1", "?secrets=false"} {
 			for _, role := range everyRole {
-				_, answer, audit := h.ask(role, p.Method, pathOf(p)+query, "")
-				if !strings.Contains(answer, secret) {
+				status, answer, audit := h.ask(role, p.Method, pathOf(p)+query, "")
+				hasSecret := strings.Contains(answer, secret) || status == http.StatusOK && slices.Contains(secretAnswers, p.Path)
+				if !hasSecret {
 					continue
 				}
 				if role == api.RoleLocal && (query == "" || query == "?secrets=true" && !slices.Contains(shown, p.Path)) {
 					shown = append(shown, p.Path+query)
 				}
 				if role != api.RoleAdmin && role != api.RoleLocal {
-					t.Errorf("%s%s gives a secret to %s", p.pattern(), query, role)
+					t.Errorf("%s%s gives a secret to %s", p.Pattern(), query, role)
 				}
-				if !strings.Contains(audit, "user=eve role="+role.String()+" from=192.0.2.7 operation=\""+p.pattern()+`"`) {
-					t.Errorf("%s%s gives %s a secret, and the audit log has %q", p.pattern(), query, role, audit)
+				if !strings.Contains(audit, "user=eve role="+role.String()+" from=192.0.2.7 operation=\""+p.Pattern()+`"`) {
+					t.Errorf("%s%s gives %s a secret, and the audit log has %q", p.Pattern(), query, role, audit)
 				}
 			}
 		}
@@ -272,11 +197,9 @@ func TestSecretsAreForAdmins(t *testing.T) {
 func TestReadersSeeNoOutputOfScripts(t *testing.T) {
 	h := newFullHead(t)
 	status := inventory.Status{Stage: "install.postscript", Time: time.Unix(1, 0), Failed: true, Message: scriptOutput + "\nthe postscript failed: exit status 6"}
-	if _, err := h.Propose(t.Context(), inventory.Asker{}, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: status}}}); err != nil {
-		t.Fatal(err)
-	}
+	h.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: status}}})
 	var shown []string
-	for _, p := range permissions() {
+	for _, p := range server.Permissions() {
 		if p.Method != http.MethodGet {
 			continue
 		}
@@ -294,13 +217,14 @@ func TestReadersSeeNoOutputOfScripts(t *testing.T) {
 
 // TestOperatorsChangeOnlyTheirFields verifies the permission of operators for each field of a node.
 func TestOperatorsChangeOnlyTheirFields(t *testing.T) {
+	h := newFullHead(t)
 	for _, f := range inventory.FieldsOf("node") {
 		name := f.Name
 		value, ok := map[string]string{"text": "null", "number": "1", "yes or no": "true", "list": "[]", "object": "{}"}[f.Kind()]
 		if !ok {
 			t.Fatalf("field %s is a %s", name, f.Kind())
 		}
-		h := newFullHead(t)
+		h.ask(api.RoleAdmin, "PATCH", "/v1/nodes/node001", `{"localboot":false}`)
 		status, answer, _ := h.ask(api.RoleOperator, "PATCH", "/v1/nodes/node001", fmt.Sprintf(`{"localboot":true,%q:%s}`, name, value))
 		allowed := name == "localboot" || name == "service" || name == "maintenance"
 		n, _ := h.View().Node("node001")
@@ -342,12 +266,13 @@ func TestAuditLog(t *testing.T) {
 
 // TestAuditLogLimit verifies that many requests without a certificate cause only few audit lines.
 func TestAuditLogLimit(t *testing.T) {
-	var log bytes.Buffer
-	h := Handler(newFullHead(t), "test", slog.New(slog.NewTextHandler(&log, nil)), func(*http.Request) api.Caller { return api.Caller{Name: "192.0.2.9:5"} })
+	h := newFullHead(t)
+	h.role = api.RoleNobody
+	h.log.take()
 	for range 10_000 {
 		h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/backup", nil))
 	}
-	if lines := strings.Count(log.String(), "\n"); lines < 1 || lines > 100 {
+	if lines := strings.Count(h.log.take(), "\n"); lines < 1 || lines > 100 {
 		t.Errorf("%d lines", lines)
 	}
 }
@@ -365,17 +290,17 @@ luna use these operations. [Access](../access.md#roles) says who gets which role
 | operation | request | role |
 |---|---|---|
 `)
-	list := permissions()
-	slices.SortStableFunc(list, func(a, b Permission) int { return int(a.Role) - int(b.Role) })
+	list := server.Permissions()
+	slices.SortStableFunc(list, func(a, b server.Permission) int { return int(a.Role) - int(b.Role) })
 	for _, p := range list {
 		role := p.Role.String()
-		if slices.Contains(usedByHeads, p.pattern()) {
+		if slices.Contains(server.UsedByHeads, p.Pattern()) {
 			role += ", head"
 		}
 		if p.Role == api.RoleNobody {
 			role = "none: a join token"
 		}
-		fmt.Fprintf(&b, "| %s | `%s` | %s |\n", p.Summary, p.pattern(), role)
+		fmt.Fprintf(&b, "| %s | `%s` | %s |\n", p.Summary, p.Pattern(), role)
 	}
 	if *update {
 		if err := os.WriteFile(file, []byte(b.String()), 0o644); err != nil {

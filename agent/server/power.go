@@ -7,22 +7,14 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// PowerBackend controls the BMCs of nodes.
-type PowerBackend interface {
-	// Power executes an operation on the BMCs of nodes, and returns the result of each node as an event. If only a
-	// remote head has an address in the network of the BMCs, Power forwards the request to the remote head. Without
-	// forward, the local head always sends the commands.
-	Power(ctx context.Context, nodes string, r api.PowerRequest, forward bool, progress func(api.JobEvent)) error
-}
-
 // power registers the power operations: for operators, and for heads with a forwarded request.
-func (s *server) power() {
+func (s *Server) power() {
 	run := func(forward bool) func(context.Context, inventory.Asker, string, api.PowerRequest, func(api.JobEvent)) error {
 		return func(ctx context.Context, _ inventory.Asker, nodes string, r api.PowerRequest, progress func(api.JobEvent)) error {
 			if forward && r.Do == api.DoSetup {
 				return inventory.Errorf(inventory.KindInvalid, "node", nodes, "the operation setup needs the route /v1/nodes/{name}/bmc/setup, and the role admin")
 			}
-			return backend(ctx).Power(ctx, nodes, r, forward, progress)
+			return s.Power.Power(ctx, nodes, r, forward, progress)
 		}
 	}
 	job(s, api.RoleOperator, "/v1/nodes/{name}/power", "Switch nodes on or off through their BMCs, or show the power state", run(true))
@@ -33,7 +25,7 @@ func (s *server) power() {
 		Secrets bool   `query:"secrets" doc:"include the passwords"`
 	},
 	) (*body[[]api.BMC], error) {
-		inv := backend(ctx).View()
+		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err

@@ -27,16 +27,16 @@ type recentAnswer struct {
 }
 
 // recently returns the result of compute, or an earlier result with the same key. The caller must not change the result.
-func recently[T any](ctx context.Context, key string, compute func() (T, error)) (*body[T], error) {
+func recently[T any](ctx context.Context, s *Server, key string, compute func() (T, error)) (*body[T], error) {
 	if !caller(ctx).IsWebPage {
 		value, err := compute()
 		return &body[T]{value}, err
 	}
-	stored, _ := served(ctx).recent.LoadOrStore(key, new(recentAnswer))
+	stored, _ := s.recent.LoadOrStore(key, new(recentAnswer))
 	last := stored.(*recentAnswer)
 	last.mu.Lock()
 	defer last.mu.Unlock()
-	inv := backend(ctx).View()
+	inv := s.Mesh.View()
 	age := min(time.Duration(inv.Count("node"))*agePerNode, maxAge)
 	if last.inv.Value() == inv && time.Since(last.at) < age {
 		return &body[T]{last.value.(T)}, nil

@@ -13,20 +13,8 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// RedeployBackend has the operations of a head for luna node redeploy.
-type RedeployBackend interface {
-	// Deployments describes the nodes, without their states.
-	Deployments(inv *inventory.Inventory, nodes []*inventory.Node) []api.Deployment
-	// Kexec returns what a node needs to start its wanted version by kexec.
-	Kexec(n *inventory.Node) (api.Kexec, error)
-	// OpenBootFile opens the "kernel" or the "initrd" of a version. With a known card, the initrd is the small initrd.
-	OpenBootFile(v *inventory.ImageVersion, file, card string) (_ io.ReadCloser, size int64, _ error)
-	// RecordRestart records that an administrator has restarted a node without its BMC.
-	RecordRestart(ctx context.Context, n *inventory.Node, r api.Restart) error
-}
-
 // redeployRoutes registers the steps of a redeployment. The client combines the steps, so the failure of a head does not end a rollout.
-func redeployRoutes(s *server) {
+func redeployRoutes(s *Server) {
 	on(s, api.RoleOperator, "GET", "/v1/nodes/{name}/deployment", "Show what nodes run, and how to bring them to their target version", func(ctx context.Context, in *struct {
 		Name  string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 		Kexec bool   `query:"kexec" doc:"the caller is going to use kexec, which needs the role admin"`
@@ -41,30 +29,30 @@ func redeployRoutes(s *server) {
 		if err := json.Unmarshal([]byte(cmp.Or(in.Aim, "{}")), &aim); err != nil {
 			return nil, inventory.Errorf(inventory.KindInvalid, "node", "", "the parameter aim is not a valid JSON object: %v", err)
 		}
-		inv := backend(ctx).View().Aiming(aim)
+		inv := s.Mesh.View().Aiming(aim)
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err
 		}
-		all := backend(ctx).Deployments(inv, nodes)
-		backend(ctx).AddStandings(inv, all, in.Turns)
-		return &body[[]api.Deployment]{withStates(ctx, backend(ctx), all)}, nil
+		all := s.Redeploy.Deployments(inv, nodes)
+		s.Redeploy.AddStandings(inv, all, in.Turns)
+		return &body[[]api.Deployment]{s.withStates(ctx, all)}, nil
 	})
 	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, in *named) (*body[api.Kexec], error) {
-		n, ok := backend(ctx).View().Node(in.Name)
+		n, ok := s.Mesh.View().Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
 		}
 		reveal(ctx, true)
-		k, err := backend(ctx).Kexec(n)
+		k, err := s.Redeploy.Kexec(n)
 		return &body[api.Kexec]{k}, err
 	})
 	on(s, api.RoleOperator, "POST", "/v1/nodes/{name}/restarts", "Record that a restart of a node is intended", func(ctx context.Context, in *change[api.Restart]) (*none, error) {
-		n, ok := backend(ctx).View().Node(in.Name)
+		n, ok := s.Mesh.View().Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
 		}
-		return &none{}, backend(ctx).RecordRestart(ctx, n, in.Body)
+		return &none{}, s.Redeploy.RecordRestart(ctx, n, in.Body)
 	})
 	on(s, api.RoleAdmin, "GET", "/v1/versions/{name}/boot/{file}", "Download the kernel or the initrd of a version", func(ctx context.Context, in *struct {
 		Name string `path:"name"`
@@ -72,11 +60,11 @@ func redeployRoutes(s *server) {
 		Card string `query:"card" doc:"network card for the small initrd, as in the iPXE setting busid; by default the complete initrd"`
 	},
 	) (*huma.StreamResponse, error) {
-		v, ok := backend(ctx).View().Version(in.Name)
+		v, ok := s.Mesh.View().Version(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("version", in.Name)
 		}
-		f, size, err := backend(ctx).OpenBootFile(v, in.File, in.Card)
+		f, size, err := s.Redeploy.OpenBootFile(v, in.File, in.Card)
 		if err != nil {
 			return nil, err
 		}
@@ -90,14 +78,14 @@ func redeployRoutes(s *server) {
 }
 
 // withStates completes the field State, which has only the name of the node.
-func withStates(ctx context.Context, b Backend, all []api.Deployment) []api.Deployment {
+func (s *Server) withStates(ctx context.Context, all []api.Deployment) []api.Deployment {
 	names := make([]string, len(all))
 	at := map[string]int{}
 	for i, d := range all {
 		names[i] = d.State.Name
 		at[d.State.Name] = i
 	}
-	for _, state := range b.States(ctx, names) {
+	for _, state := range s.Reporter.States(ctx, names) {
 		all[at[state.Name]].State = state
 	}
 	return all

@@ -7,21 +7,15 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// BMCFactsBackend returns the facts of BMCs.
-type BMCFactsBackend interface {
-	// BMCFacts returns the newest facts by the name of the node, and does not wait for slow BMCs.
-	BMCFacts(ctx context.Context, nodes []*inventory.Node) map[string]inventory.BMCFacts
-}
-
-func redfishRoutes(s *server) {
+func redfishRoutes(s *Server) {
 	on(s, api.RoleReader, "GET", "/v1/nodes/{name}/bmc/facts", "Show serial numbers, firmware versions and health, and ask the BMCs for newer values", func(ctx context.Context, in *struct {
 		Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 	},
 	) (*body[map[string]inventory.BMCFacts], error) {
-		nodes, err := selectNodes(backend(ctx).View(), "", in.Name)
+		nodes, err := selectNodes(s.Mesh.View(), "", in.Name)
 		out := &body[map[string]inventory.BMCFacts]{map[string]inventory.BMCFacts{}}
 		if err == nil {
-			out.Body = backend(ctx).BMCFacts(ctx, nodes)
+			out.Body = s.Power.BMCFacts(ctx, nodes)
 		}
 		return out, err
 	})

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/clustervision/luna/agent/bugreport"
+	"github.com/clustervision/luna/agent/hostlog"
 	"github.com/clustervision/luna/agent/redact"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
@@ -14,20 +16,14 @@ import (
 	"github.com/clustervision/luna/node/state"
 )
 
-// ReportBackend is a Backend with the logs of heads.
-type ReportBackend interface {
-	// HeadLog returns the log of a head. Nil means the local head.
-	HeadLog(ctx context.Context, h *inventory.Head) (api.HeadLog, error)
-}
-
-func reportRoutes(s *server) {
+func reportRoutes(s *Server) {
 	on(s, api.RoleAdmin, "GET", "/v1/report", "Collect the data for a bug report, without secrets", func(ctx context.Context, in *struct {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; the nodes with a problem by default"`
 	},
 	) (*body[api.Report], error) {
 		var names []string
 		if in.Names != "" {
-			nodes, err := selectNodes(backend(ctx).View(), "", in.Names)
+			nodes, err := selectNodes(s.Mesh.View(), "", in.Names)
 			if err != nil {
 				return nil, err
 			}
@@ -36,12 +32,12 @@ func reportRoutes(s *server) {
 			}
 		}
 		reveal(ctx, true) // a console can show secrets that Luna does not know
-		r, err := (&reporter{Draft: bugreport.NewDraft(), b: backend(ctx)}).collect(ctx, names)
+		r, err := (&reporter{Draft: bugreport.NewDraft(), s: s}).collect(ctx, names)
 		return &body[api.Report]{r}, err
 	})
 	on(s, api.RoleHead, "GET", api.PathHeadLog, "Show the recent log of this head", func(ctx context.Context, _ *none) (*body[api.HeadLog], error) {
-		log, err := backend(ctx).HeadLog(ctx, nil)
-		log.Change = newestChange(backend(ctx).View())
+		log, err := s.headLog(ctx, nil)
+		log.Change = newestChange(s.Mesh.View())
 		return &body[api.HeadLog]{log}, err
 	})
 }
@@ -56,39 +52,39 @@ func newestChange(inv *inventory.Inventory) uint64 {
 // reporter makes one report on a head.
 type reporter struct {
 	*bugreport.Draft
-	b       Backend
+	s       *Server
 	changes sync.Map // HeadLog.Change by the name of the head
 }
 
 func (r *reporter) collect(ctx context.Context, names []string) (api.Report, error) {
 	limited, cancel := context.WithTimeout(ctx, bugreport.Timeout)
 	defer cancel()
-	inv := r.b.View()
+	inv := r.s.Mesh.View()
 	r.addCluster(limited, inv)
 	for h := range inv.Heads() {
 		r.addHead(limited, h)
 	}
 	r.Add("states.json", func() (any, error) {
-		states := r.b.States(limited, names)
+		states := r.s.Reporter.States(limited, names)
 		r.addNodes(limited, inv, r.NodesOf(states, names != nil))
 		return states, nil
 	})
 	trees, missing := r.Wait(limited)
 	for head, change := range r.changes.Range {
-		isBehind := func() bool { return change.(uint64) > newestChange(r.b.View()) }
-		if isBehind() && r.b.Fresh(ctx) != nil {
+		isBehind := func() bool { return change.(uint64) > newestChange(r.s.Mesh.View()) }
+		if isBehind() && r.s.Mesh.Fresh(ctx) != nil {
 			return api.Report{}, inventory.Errorf(inventory.KindUnavailable, "", "", "head '%s' has newer changes, so this head may not know all secrets: make the report there", head)
 		}
 	}
-	redact.Clean(r.b.View(), map[string]any{"files": trees, "missing": missing}) // the state is newer than all texts
+	redact.Clean(r.s.Mesh.View(), map[string]any{"files": trees, "missing": missing}) // the state is newer than all texts
 	return bugreport.Of(trees, missing), nil
 }
 
 func (r *reporter) addCluster(ctx context.Context, inv *inventory.Inventory) {
-	r.Add("head.json", func() (any, error) { return r.b.Self(ctx) })
-	r.Add("status.json", func() (any, error) { return r.b.Status(ctx) })
-	r.Add("why.json", func() (any, error) { return r.b.Why(ctx, nil), nil })
-	r.Add("unknown-machines.json", func() (any, error) { return r.b.Machines(ctx), nil })
+	r.Add("head.json", func() (any, error) { return r.s.Mesh.Status(), nil })
+	r.Add("status.json", func() (any, error) { return r.s.status(ctx) })
+	r.Add("why.json", func() (any, error) { return r.s.Explainer.Why(ctx, nil), nil })
+	r.Add("unknown-machines.json", func() (any, error) { return r.s.machines(ctx), nil })
 	r.Add("changes.json", func() (any, error) {
 		entries := collect(inv.Entries(), entryOf).Body
 		return entries[:min(len(entries), bugreport.MaxChanges)], nil
@@ -114,9 +110,9 @@ func addSettings[S, W any](d *bugreport.Draft, inv *inventory.Inventory, object 
 
 func (r *reporter) addHead(ctx context.Context, h *inventory.Head) {
 	dir := "heads/" + h.Name + "/"
-	r.Add(dir+"safe.json", func() (any, error) { return r.b.Safe(ctx, h.Name) })
+	r.Add(dir+"safe.json", func() (any, error) { return r.s.Manager.Safe(ctx, h.Name) })
 	r.Add(dir+"log.txt", func() (any, error) {
-		log, err := r.b.HeadLog(ctx, h)
+		log, err := r.s.headLog(ctx, h)
 		if err != nil {
 			return nil, err
 		}
@@ -140,7 +136,7 @@ func (r *reporter) addNodes(ctx context.Context, inv *inventory.Inventory, names
 		}
 	}
 	if nodes != nil {
-		r.Add("why-nodes.json", func() (any, error) { return r.b.Why(ctx, names), nil })
+		r.Add("why-nodes.json", func() (any, error) { return r.s.Explainer.Why(ctx, names), nil })
 		r.Add("hardware.json", func() (any, error) { return hardware.Compare(inv, nodes), nil })
 	}
 }
@@ -154,12 +150,32 @@ func (r *reporter) addNode(ctx context.Context, inv *inventory.Inventory, n *inv
 		return node, nil
 	})
 	r.Add(dir+"boots.json", func() (any, error) { return state.StatusOf(inv, n), nil })
-	r.Add(dir+"events.json", func() (any, error) { return bugreport.LastEvents(r.b.Events(ctx, api.EventQuery{Node: n.Name})), nil })
+	r.Add(dir+"events.json", func() (any, error) {
+		return bugreport.LastEvents(r.s.Observer.Events(ctx, api.EventQuery{Node: n.Name})), nil
+	})
 	r.Add(dir+"console.txt", func() (any, error) {
-		lines := r.b.Lines(ctx, n.Name)
+		lines := r.s.Console.Lines(ctx, n.Name)
 		if len(lines) == 0 {
 			return nil, errors.New("no reachable head has recorded the console: see the field console of the group")
 		}
 		return strings.Join(lines, "\n"), nil
 	})
+}
+
+// logTimeout limits the wait for the log of a remote head.
+const logTimeout = 5 * time.Second
+
+// headLog returns the log of a head, or of the local head for nil. It also asks a head that gossip does not reach, because the fault can be in gossip.
+func (s *Server) headLog(ctx context.Context, h *inventory.Head) (api.HeadLog, error) {
+	if h != nil && h.Name != s.Mesh.Name {
+		ctx, cancel := context.WithTimeout(ctx, logTimeout)
+		defer cancel()
+		return s.Mesh.ClientOf(h).HeadLog(ctx)
+	}
+	log := api.HeadLog{System: hostlog.System(), Recent: s.RecentLog.String()}
+	var err error
+	if log.Journal, err = hostlog.Journal(ctx); err != nil {
+		log.NoJournal = err.Error()
+	}
+	return log, nil
 }

@@ -17,18 +17,10 @@ type clusterInput struct {
 	RawBody json.RawMessage `contentType:"application/json"`
 }
 
-func (s *server) cluster() {
-	on(s, api.RoleReader, "GET", "/v1/cluster", "Show the cluster", func(ctx context.Context, _ *none) (*body[api.Cluster], error) {
-		c, err := clusterOf(backend(ctx).View())
+func (s *Server) cluster() {
+	on(s, api.RoleReader, "GET", "/v1/cluster", "Show the cluster", func(context.Context, *none) (*body[api.Cluster], error) {
+		c, err := clusterOf(s.Mesh.View())
 		return &body[api.Cluster]{c}, err
-	})
-	on(s, api.RoleLocal, "POST", "/v1/cluster", "Create a cluster with this head as the first member", func(ctx context.Context, in *clusterInput) (*body[api.InitReply], error) {
-		p, err := readPatch[inventory.ClusterSettings]("cluster", "general", in.RawBody)
-		if err != nil {
-			return nil, err
-		}
-		r, err := backend(ctx).Init(ctx, p)
-		return &body[api.InitReply]{r}, err
 	})
 	on(s, api.RoleAdmin, "PATCH", "/v1/cluster", "Change the cluster", func(ctx context.Context, in *clusterInput) (*body[api.Written], error) {
 		p, err := readPatch[inventory.ClusterSettings]("cluster", "general", in.RawBody)
@@ -49,9 +41,9 @@ func (s *server) cluster() {
 	})
 }
 
-func (s *server) credentials() {
-	on(s, api.RoleAdmin, "GET", "/v1/credentials", "List the credentials that are accepted", func(ctx context.Context, _ *none) (*body[[]api.Credential], error) {
-		inv := backend(ctx).View()
+func (s *Server) credentials() {
+	on(s, api.RoleAdmin, "GET", "/v1/credentials", "List the credentials that are accepted", func(context.Context, *none) (*body[[]api.Credential], error) {
+		inv := s.Mesh.View()
 		return collect(inv.Credentials(), credentialOf), nil
 	})
 	on(s, api.RoleLocal, "POST", "/v1/credentials/{name}", "Issue a credential", func(ctx context.Context, in *struct {
@@ -59,7 +51,7 @@ func (s *server) credentials() {
 		api.CredentialRequest
 	},
 	) (*body[string], error) {
-		c, err := backend(ctx).IssueCredential(ctx, caller(ctx).Asker(), in.Name, in.CredentialRequest)
+		c, err := s.Authority.IssueCredential(ctx, caller(ctx).Asker(), in.Name, in.CredentialRequest)
 		return &body[string]{c}, err
 	})
 	on(s, api.RoleLocal, "DELETE", "/v1/credentials/{name}", "Revoke all credentials of a name", func(ctx context.Context, in *named) (*body[api.Written], error) {
@@ -112,7 +104,7 @@ func readPatch[T any](object, name string, b json.RawMessage) (p inventory.Patch
 
 // describeBody adds the fields of an object to the OpenAPI description of the requests on a path. The library
 // cannot derive the fields, because the handlers read raw JSON.
-func describeBody[T any](s *server, path string) {
+func describeBody[T any](s *Server, path string) {
 	o := s.api.OpenAPI()
 	for _, op := range []*huma.Operation{o.Paths[path].Post, o.Paths[path].Patch} {
 		if op != nil && op.RequestBody != nil {
@@ -123,10 +115,10 @@ func describeBody[T any](s *server, path string) {
 
 // readObjects registers the read operations for a type of objects. S is the type in the state, and W is the type in
 // answers.
-func readObjects[S, W any](s *server, object string, render func(*inventory.Inventory, *S) W) {
+func readObjects[S, W any](s *Server, object string, render func(*inventory.Inventory, *S) W) {
 	path := "/v1/" + inventory.SectionOf(object)
 	show := func(ctx context.Context, o any, secrets bool) W {
-		w := render(backend(ctx).View(), o.(*S))
+		w := render(s.Mesh.View(), o.(*S))
 		if !reveal(ctx, secrets) {
 			inventory.Hide(&w)
 		}
@@ -134,13 +126,13 @@ func readObjects[S, W any](s *server, object string, render func(*inventory.Inve
 	}
 	on(s, api.RoleReader, "GET", path, "List "+inventory.SectionOf(object), func(ctx context.Context, in *SecretsQuery) (*body[[]W], error) {
 		out := &body[[]W]{Body: []W{}}
-		for o := range backend(ctx).View().All(object) {
+		for o := range s.Mesh.View().All(object) {
 			out.Body = append(out.Body, show(ctx, o, in.Secrets))
 		}
 		return out, nil
 	})
 	on(s, api.RoleReader, "GET", path+"/{name}", "Show one "+object, func(ctx context.Context, in *namedSecrets) (*body[W], error) {
-		o := backend(ctx).View().Named(object, in.Name)
+		o := s.Mesh.View().Named(object, in.Name)
 		if o == nil {
 			return nil, inventory.NotFound(object, in.Name)
 		}
@@ -151,12 +143,12 @@ func readObjects[S, W any](s *server, object string, render func(*inventory.Inve
 // writeObjects registers the operations to add, change and delete objects of a type. An operation changes either
 // all named objects or no object. T is the type in documents. Callers with a lower role than admin can change only
 // the listed fields.
-func writeObjects[T any](s *server, object string, role api.Role, fields ...string) {
+func writeObjects[T any](s *Server, object string, role api.Role, fields ...string) {
 	section := inventory.SectionOf(object)
 	path := "/v1/" + section + "/{name}"
 	existing := func(ctx context.Context, names string) ([]string, error) {
 		if object == "node" {
-			return backend(ctx).View().SelectNodes(names)
+			return s.Mesh.View().SelectNodes(names)
 		}
 		return inventory.ExpandNames(object, names)
 	}
@@ -195,7 +187,7 @@ func writeObjects[T any](s *server, object string, role api.Role, fields ...stri
 	})
 }
 
-func (s *server) objects() {
+func (s *Server) objects() {
 	readObjects(s, "network", networkOf)
 	writeObjects[inventory.NetworkSettings](s, "network", api.RoleAdmin)
 	readObjects(s, "osimage", osimageOf)
@@ -213,8 +205,8 @@ func (s *server) objects() {
 	s.nodes()
 	s.states()
 	writeObjects[inventory.NodeSpec](s, "node", api.RoleOperator, "localboot", "service", "maintenance")
-	on(s, api.RoleReader, "GET", "/v1/osimages/{name}/kernels", "List the kernels in an image directory on this head", func(ctx context.Context, in *named) (*body[[]string], error) {
-		k, err := backend(ctx).Kernels(in.Name)
+	on(s, api.RoleReader, "GET", "/v1/osimages/{name}/kernels", "List the kernels in an image directory on this head", func(_ context.Context, in *named) (*body[[]string], error) {
+		k, err := s.Preparer.Kernels(in.Name)
 		return &body[[]string]{k}, err
 	})
 	versionRoutes(s)

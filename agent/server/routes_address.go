@@ -12,9 +12,9 @@ import (
 )
 
 // addressRoutes registers the operations on reserved addresses.
-func addressRoutes(s *server) {
-	on(s, api.RoleReader, "GET", "/v1/addresses/reserved", "List the old addresses that machines may still have", func(ctx context.Context, _ *struct{}) (*body[[]api.ReservedAddress], error) {
-		inv := backend(ctx).View()
+func addressRoutes(s *Server) {
+	on(s, api.RoleReader, "GET", "/v1/addresses/reserved", "List the old addresses that machines may still have", func(context.Context, *struct{}) (*body[[]api.ReservedAddress], error) {
+		inv := s.Mesh.View()
 		out := &body[[]api.ReservedAddress]{Body: []api.ReservedAddress{}}
 		restarts := erasure.RestartsIn(inv)
 		for u := range inv.ReservedAddresses() {
@@ -26,7 +26,7 @@ func addressRoutes(s *server) {
 		if in.Body.Unplugged {
 			return s.confirmUnplugged(ctx, in.Body.Addresses)
 		}
-		inv := backend(ctx).View()
+		inv := s.Mesh.View()
 		found, err := addresses.Select(inv, in.Body.Addresses)
 		if err != nil {
 			return nil, err
@@ -53,8 +53,8 @@ func addressRoutes(s *server) {
 }
 
 // confirmUnplugged ends the wait of nodes and addresses for the heads that are down.
-func (s *server) confirmUnplugged(ctx context.Context, words []string) (*body[api.Written], error) {
-	addresses, err := addresses.SelectRetired(backend(ctx).View(), words)
+func (s *Server) confirmUnplugged(ctx context.Context, words []string) (*body[api.Written], error) {
+	addresses, err := addresses.SelectRetired(s.Mesh.View(), words)
 	if err != nil {
 		return nil, err
 	}

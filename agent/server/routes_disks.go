@@ -40,7 +40,7 @@ func disksOf(inv *inventory.Inventory, n *inventory.Node, use string) *api.NodeD
 }
 
 // diskRoutes registers the operations on declared disks.
-func diskRoutes(s *server) {
+func diskRoutes(s *Server) {
 	on(s, api.RoleOperator, "POST", "/v1/nodes/{name}/reinstall", "Reinstall nodes with a disk layout at their next boot", func(ctx context.Context, in *change[api.Reinstall]) (*body[api.Written], error) {
 		r := in.Body
 		if c := caller(ctx); r != (api.Reinstall{Cancel: r.Cancel}) && c.Role < api.RoleAdmin {
@@ -56,8 +56,8 @@ func diskRoutes(s *server) {
 }
 
 // orderDisks gives the order c to a selection of nodes.
-func orderDisks(ctx context.Context, s *server, selection string, c inventory.ReinstallNodes) (*body[api.Written], error) {
-	inv := backend(ctx).View()
+func orderDisks(ctx context.Context, s *Server, selection string, c inventory.ReinstallNodes) (*body[api.Written], error) {
+	inv := s.Mesh.View()
 	nodes, err := selectNodes(inv, "", selection)
 	if err != nil {
 		return nil, err
@@ -97,17 +97,13 @@ func orderDisks(ctx context.Context, s *server, selection string, c inventory.Re
 }
 
 // recoveryWarnings returns how a recovery on the local head would change what the next boots erase.
-func recoveryWarnings(ctx context.Context, b Backend) ([]string, error) {
-	self, err := b.Self(ctx)
-	if err != nil {
-		return nil, err
-	}
-	now := b.View()
-	head, isMember := now.Head(self.Name)
+func (s *Server) recoveryWarnings(ctx context.Context) ([]string, error) {
+	now := s.Mesh.View()
+	head, isMember := now.Head(s.Mesh.Name)
 	if !isMember {
-		return nil, inventory.NotFound("head", self.Name)
+		return nil, inventory.NotFound("head", s.Mesh.Name)
 	}
-	result, _, then, err := b.Preview(caller(ctx).Asker(), inventory.AdoptCluster{Head: *head})
+	result, _, then, err := s.Mesh.Preview(caller(ctx).Asker(), inventory.AdoptCluster{Head: *head})
 	if then == nil {
 		return nil, cmp.Or(err, result.Into(nil))
 	}

@@ -26,7 +26,7 @@ func accountOf(_ *inventory.Inventory, a *inventory.Account) api.Account {
 	return out
 }
 
-func fileRoutes(s *server) {
+func fileRoutes(s *Server) {
 	readObjects(s, "account", accountOf)
 	writeObjects[inventory.AccountSettings](s, "account", api.RoleAdmin)
 	on(s, api.RoleReader, "GET", "/v1/files", "List files", func(ctx context.Context, in *struct {
@@ -34,7 +34,7 @@ func fileRoutes(s *server) {
 		SecretsQuery
 	},
 	) (*body[[]api.File], error) {
-		files, _, err := filesFor(backend(ctx).View(), in.Node)
+		files, _, err := filesFor(s.Mesh.View(), in.Node)
 		out := &body[[]api.File]{Body: make([]api.File, len(files))}
 		for i, f := range files {
 			out.Body[i] = hiddenFile(ctx, fileOf(f), in.Secrets)
@@ -47,7 +47,7 @@ func fileRoutes(s *server) {
 		SecretsQuery
 	},
 	) (*body[api.File], error) {
-		f, err := findFile(backend(ctx).View(), &served(ctx).renderers, in.Name, in.Node)
+		f, err := findFile(s.Mesh.View(), &s.renderers, in.Name, in.Node)
 		return &body[api.File]{hiddenFile(ctx, f, in.Secrets)}, err
 	})
 	writeObjects[inventory.FileSettings](s, "file", api.RoleAdmin)

@@ -17,12 +17,12 @@ func hardwareOf(inv *inventory.Inventory, n *inventory.Node) *api.NodeHardware {
 }
 
 // hardwareRoutes registers the comparison of hardware.
-func hardwareRoutes(s *server) {
-	on(s, api.RoleReader, "GET", "/v1/hardware", "Compare the hardware of nodes with their groups", func(ctx context.Context, in *struct {
+func hardwareRoutes(s *Server) {
+	on(s, api.RoleReader, "GET", "/v1/hardware", "Compare the hardware of nodes with their groups", func(_ context.Context, in *struct {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
 	},
 	) (*body[[]hardware.GroupHardware], error) {
-		inv := backend(ctx).View()
+		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, "", in.Names)
 		if err != nil {
 			return nil, err

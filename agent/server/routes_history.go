@@ -28,7 +28,7 @@ type numbered struct {
 	ID uint64 `path:"id"`
 }
 
-func (s *server) history() {
+func (s *Server) history() {
 	on(s, api.RoleReader, "GET", "/v1/log", "List the changes of the inventory, the newest first", func(ctx context.Context, in *struct {
 		Object string `query:"object" doc:"type of the changed objects; all types by default"`
 		Name   string `query:"name" doc:"name of the changed object; all objects by default"`
@@ -37,7 +37,7 @@ func (s *server) history() {
 	},
 	) (*body[[]api.Entry], error) {
 		out := &body[[]api.Entry]{Body: []api.Entry{}}
-		for e := range backend(ctx).View().Entries() {
+		for e := range s.Mesh.View().Entries() {
 			if in.Limit > 0 && len(out.Body) == in.Limit {
 				break
 			}
@@ -46,7 +46,7 @@ func (s *server) history() {
 			}
 		}
 		if in.Check {
-			served(ctx).undos.mark(ctx, backend(ctx), out.Body)
+			s.undos.mark(ctx, s, out.Body)
 		}
 		return out, nil
 	})
@@ -55,7 +55,7 @@ func (s *server) history() {
 		Secrets bool   `query:"secrets" doc:"include the passwords"`
 	},
 	) (*body[api.Entry], error) {
-		inv := backend(ctx).View()
+		inv := s.Mesh.View()
 		e, ok := inv.Entry(in.ID)
 		if !ok {
 			return nil, inventory.Errorf(inventory.KindNotFound, "log", strconv.FormatUint(in.ID, 10), "there is no entry %d in the log: luna log lists them", in.ID)
@@ -72,14 +72,14 @@ func (s *server) history() {
 	})
 }
 
-func documentRoutes(s *server) {
+func documentRoutes(s *Server) {
 	on(s, api.RoleAdmin, "GET", "/v1/document", "Export the inventory or one object", func(ctx context.Context, in *struct {
 		SecretsQuery
 		Object string `query:"object" doc:"type of the object"`
 		Name   string `query:"name" doc:"name of the object"`
 	},
 	) (*body[inventory.Document], error) {
-		inv := backend(ctx).View()
+		inv := s.Mesh.View()
 		if c, ok := inv.Cluster(); !ok || c.Deleted {
 			return nil, inventory.NotFound("cluster", "general")
 		}
@@ -109,7 +109,7 @@ func documentRoutes(s *server) {
 			return nil, err
 		}
 		in.RawBody = nil // has 50 MB for 100,000 nodes
-		keepUnknown(ctx, &d, mode)
+		s.keepUnknown(ctx, &d, mode)
 		return s.write(ctx, inventory.Apply{Document: d, Mode: mode})
 	})
 	describeBody[inventory.Document](s, "/v1/document")

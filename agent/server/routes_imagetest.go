@@ -8,26 +8,20 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// TestBackend boots versions in a virtual machine on the local head.
-type TestBackend interface {
-	// TestImage tests a version of an osimage. An event has the report. A failed test is an error, too.
-	TestImage(ctx context.Context, by inventory.Asker, image string, r api.TestRequest, progress func(api.JobEvent)) error
-}
-
 // testJobs registers the jobs with a test.
-func testJobs(s *server) {
+func testJobs(s *Server) {
 	job(s, api.RoleAdmin, "/v1/osimages/{name}/test", "Boot a version of an osimage in a virtual machine on this head",
 		func(ctx context.Context, by inventory.Asker, image string, r api.TestRequest, progress func(api.JobEvent)) error {
-			return backend(ctx).TestImage(ctx, by, image, r, progress)
+			return s.Images.TestImage(ctx, by, image, r, progress)
 		})
 	job(s, api.RoleAdmin, "/v1/osimages/{name}/tested-pack", "Build an osimage, and publish the version if it passes its test",
 		func(ctx context.Context, by inventory.Asker, image string, r api.PackRequest, progress func(api.JobEvent)) error {
 			r.Test = cmp.Or(r.Test, &api.TestOptions{})
-			return backend(ctx).Pack(ctx, by, image, r, progress)
+			return s.Images.Pack(ctx, by, image, r, progress)
 		})
 	job(s, api.RoleAdmin, "/v1/osimages/{name}/tested-import", "Import an osimage if it passes its test",
 		func(ctx context.Context, by inventory.Asker, image string, r api.ImportImageRequest, progress func(api.JobEvent)) error {
 			r.Test = cmp.Or(r.Test, &api.TestOptions{})
-			return treeJob(TreeBackend.ImportImage)(ctx, by, image, r, progress)
+			return s.Trees.ImportImage(ctx, by, image, r, progress)
 		})
 }

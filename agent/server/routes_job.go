@@ -13,65 +13,32 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// ImageBackend works with the trees of osimages on the local head.
-type ImageBackend interface {
-	// Kernels returns the kernels in the tree of an osimage.
-	Kernels(image string) ([]string, error)
-	// Pack creates a new version of an osimage from the tree.
-	Pack(ctx context.Context, by inventory.Asker, image string, r api.PackRequest, progress func(api.JobEvent)) error
-	// Clone copies the tree of an osimage, and adds an osimage with the copy.
-	Clone(ctx context.Context, by inventory.Asker, image string, r api.CloneRequest, progress func(api.JobEvent)) error
-	// Grab copies the file systems of a running host into the tree of an osimage.
-	Grab(ctx context.Context, image string, r api.GrabRequest, progress func(api.JobEvent)) error
-}
-
-// ExportBackend generates files for other programs from the inventory.
-type ExportBackend interface {
-	// Zones returns the DNS zones as files for BIND. With write, Zones also installs the files on the local head.
-	Zones(ctx context.Context, write bool) (api.Exported, error)
-	// DHCPConfig returns the inventory as a configuration of ISC's dhcpd. With failover, the result has a file for
-	// each server of a failover pair.
-	DHCPConfig(failover bool) (api.Exported, error)
-	// KnownHosts returns the SSH host keys of nodes as lines of a known_hosts file.
-	KnownHosts(nodes []*inventory.Node) api.KnownHosts
-	// Script returns the script of a node for the step "boot" or "install", with masked secrets.
-	Script(node *inventory.Node, step string) (string, error)
-}
-
 // jobs registers the long operations on osimages. The answer has a JobEvent in JSON on each line.
-func (s *server) jobs() {
-	job(s, api.RoleAdmin, "/v1/osimages/{name}/pack", "Build a version from the directory of an osimage on this head", backendJob(Backend.Pack))
-	job(s, api.RoleAdmin, "/v1/osimages/{name}/clone", "Copy an osimage and its directory on this head", backendJob(Backend.Clone))
+func (s *Server) jobs() {
+	job(s, api.RoleAdmin, "/v1/osimages/{name}/pack", "Build a version from the directory of an osimage on this head", s.Images.Pack)
+	job(s, api.RoleAdmin, "/v1/osimages/{name}/clone", "Copy an osimage and its directory on this head", s.Images.Clone)
 	job(s, api.RoleAdmin, "/v1/osimages/{name}/grab", "Copy the files of a running host to the directory of an osimage on this head",
 		func(ctx context.Context, _ inventory.Asker, image string, r api.GrabRequest, progress func(api.JobEvent)) error {
-			return backend(ctx).Grab(ctx, image, r, progress)
+			return s.Images.Grab(ctx, image, r, progress)
 		})
 	treeJobs(s)
 	testJobs(s)
 }
 
-// backendJob binds a method of Backend to the backend of each request.
-func backendJob[R any](do func(Backend, context.Context, inventory.Asker, string, R, func(api.JobEvent)) error,
-) func(context.Context, inventory.Asker, string, R, func(api.JobEvent)) error {
-	return func(ctx context.Context, by inventory.Asker, name string, r R, progress func(api.JobEvent)) error {
-		return do(backend(ctx), ctx, by, name, r, progress)
-	}
-}
-
 // headJobs registers the long operations on heads.
-func (s *server) headJobs() {
-	job(s, api.RoleAdmin, "/v1/heads/{name}/drain", "Move all services of a head to other heads", backendJob(Backend.Drain))
-	job(s, api.RoleAdmin, "/v1/heads/{name}/leave", "Drain this head and remove it", backendJob(Backend.Leave))
+func (s *Server) headJobs() {
+	job(s, api.RoleAdmin, "/v1/heads/{name}/drain", "Move all services of a head to other heads", s.Manager.Drain)
+	job(s, api.RoleAdmin, "/v1/heads/{name}/leave", "Drain this head and remove it", s.Lifecycle.Leave)
 }
 
 // exports registers the exports for other servers.
-func (s *server) exports() {
+func (s *Server) exports() {
 	on(s, api.RoleAdmin, "POST", "/v1/zones", "Write the DNS zones as files for BIND on this head", func(ctx context.Context, _ *none) (*body[api.Exported], error) {
-		e, err := backend(ctx).Zones(ctx, true)
+		e, err := s.Exporter.Zones(ctx, true)
 		return &body[api.Exported]{e}, err
 	})
 	on(s, api.RoleAdmin, "GET", "/v1/zones", "Export the DNS zones as files for BIND", func(ctx context.Context, _ *none) (*body[api.Exported], error) {
-		e, err := backend(ctx).Zones(ctx, false)
+		e, err := s.Exporter.Zones(ctx, false)
 		return &body[api.Exported]{e}, err
 	})
 	on(s, api.RoleAdmin, "GET", "/v1/dhcpd", "Export the inventory as a configuration for ISC dhcpd", func(ctx context.Context, in *struct {
@@ -79,7 +46,7 @@ func (s *server) exports() {
 	},
 	) (*body[api.Exported], error) {
 		reveal(ctx, true) // the configuration contains the boot tickets of nodes
-		e, err := backend(ctx).DHCPConfig(in.Failover)
+		e, err := s.Exporter.DHCPConfig(in.Failover)
 		return &body[api.Exported]{e}, err
 	})
 }
@@ -87,7 +54,7 @@ func (s *server) exports() {
 // job registers a long job for callers with at least the role min. The HTTP status is sent with the first event, so
 // the last event reports a later failure. If the answer ends without "done" and without an error, the head has
 // failed.
-func job[R any](s *server, min api.Role, path, summary string, do func(context.Context, inventory.Asker, string, R, func(api.JobEvent)) error) {
+func job[R any](s *Server, min api.Role, path, summary string, do func(context.Context, inventory.Asker, string, R, func(api.JobEvent)) error) {
 	op := operation("POST", path, summary)
 	op.Description = "Role: " + min.String()
 	op.Parameters = []*huma.Param{{Name: "name", In: "path", Required: true, Schema: &huma.Schema{Type: huma.TypeString}}}

@@ -8,11 +8,11 @@ import (
 	"github.com/clustervision/luna/api"
 )
 
-func nameRoutes(s *server) {
-	on(s, api.RoleReader, "GET", "/v1/node-names", "List only the names and the tags of all nodes", func(ctx context.Context, _ *none) (*body[api.NodeNames], error) {
+func nameRoutes(s *Server) {
+	on(s, api.RoleReader, "GET", "/v1/node-names", "List only the names and the tags of all nodes", func(context.Context, *none) (*body[api.NodeNames], error) {
 		out := api.NodeNames{Names: []string{}, Tags: []string{}}
 		tags := map[string]bool{}
-		for n := range backend(ctx).View().Nodes() {
+		for n := range s.Mesh.View().Nodes() {
 			out.Names = append(out.Names, n.Name)
 			for _, tag := range n.Tags {
 				tags[tag] = true

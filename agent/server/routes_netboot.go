@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"io"
 	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -12,12 +11,6 @@ import (
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/inventory"
 )
-
-// UploadBackend stores the files of netboot entries.
-type UploadBackend interface {
-	// Upload stores a file, which must have the hash and the size.
-	Upload(ctx context.Context, sha256 string, size int64, content io.Reader) error
-}
 
 func netbootOf(inv *inventory.Inventory, entry *inventory.Netboot) api.Netboot {
 	out := api.Netboot{
@@ -53,13 +46,13 @@ func netbootOf(inv *inventory.Inventory, entry *inventory.Netboot) api.Netboot {
 	return out
 }
 
-func netbootRoutes(s *server) {
+func netbootRoutes(s *Server) {
 	readObjects(s, "netboot", netbootOf)
 	writeObjects[inventory.NetbootSettings](s, "netboot", api.RoleAdmin)
 	uploadRoute(s)
 	on(s, api.RoleAdmin, "POST", "/v1/nodes/{name}/netboot", "Select a netboot entry for the next boot of nodes", func(ctx context.Context, in *change[api.NetbootOnce]) (*body[api.Written], error) {
-		_ = backend(ctx).Fresh(ctx) // without a leader, the change fails later with a better error
-		inv := backend(ctx).View()
+		_ = s.Mesh.Fresh(ctx) // without a leader, the change fails later with a better error
+		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err
@@ -87,7 +80,7 @@ func netbootRoutes(s *server) {
 }
 
 // uploadRoute registers an operation without the library, which would read the whole file into memory.
-func uploadRoute(s *server) {
+func uploadRoute(s *Server) {
 	const path, summary = api.PathUploads + "{name}", "Upload a file for netboot entries"
 	op := operation("PUT", path, summary)
 	op.Description = "Role: " + api.RoleAdmin.String()
@@ -100,7 +93,7 @@ func uploadRoute(s *server) {
 		if refuseUnknownParameters(w, r, &op) || refuseDry(w, r) {
 			return
 		}
-		if err := upload(backend(r.Context()), r); err != nil {
+		if err := s.upload(r); err != nil {
 			writeError(w, inventory.AsError(err))
 			return
 		}
@@ -108,9 +101,9 @@ func uploadRoute(s *server) {
 	})
 }
 
-func upload(b UploadBackend, r *http.Request) error {
+func (s *Server) upload(r *http.Request) error {
 	if r.ContentLength < 0 || r.ContentLength > inventory.MaxUpload {
 		return inventory.Errorf(inventory.KindInvalid, "netboot", "", "an upload needs a Content-Length of at most %d GiB", inventory.MaxUpload>>30)
 	}
-	return b.Upload(r.Context(), r.PathValue("name"), r.ContentLength, r.Body)
+	return s.Images.Upload(r.Context(), r.PathValue("name"), r.ContentLength, r.Body)
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/clustervision/luna/node/history"
 )
 
-func (s *server) nodes() {
+func (s *Server) nodes() {
 	on(s, api.RoleReader, "GET", "/v1/nodes", "List nodes", func(ctx context.Context, in *struct {
 		Group string `query:"group" doc:"name of a group; all groups by default"`
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
 	},
 	) (*body[[]api.Node], error) {
-		inv := backend(ctx).View()
+		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, in.Group, in.Names)
 		if err != nil {
 			return nil, err
@@ -34,22 +34,22 @@ func (s *server) nodes() {
 		hideOutput(ctx, out.Body)
 		return out, nil
 	})
-	on(s, api.RoleReader, "GET", "/v1/known-hosts", "Show the SSH host keys of nodes", func(ctx context.Context, in *struct {
+	on(s, api.RoleReader, "GET", "/v1/known-hosts", "Show the SSH host keys of nodes", func(_ context.Context, in *struct {
 		Group string `query:"group" doc:"name of a group; all groups by default"`
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
 	},
 	) (*body[api.KnownHosts], error) {
-		nodes, err := selectNodes(backend(ctx).View(), in.Group, in.Names)
+		nodes, err := selectNodes(s.Mesh.View(), in.Group, in.Names)
 		if err != nil {
 			return nil, err
 		}
-		return &body[api.KnownHosts]{backend(ctx).KnownHosts(nodes)}, nil
+		return &body[api.KnownHosts]{s.Exporter.KnownHosts(nodes)}, nil
 	})
 	on(s, api.RoleReader, "GET", "/v1/machines", "List the unknown machines", func(ctx context.Context, _ *struct{}) (*body[[]api.Machine], error) {
-		return &body[[]api.Machine]{backend(ctx).Machines(ctx)}, nil
+		return &body[[]api.Machine]{s.machines(ctx)}, nil
 	})
 	on(s, api.RoleReader, "GET", "/v1/nodes/{name}", "Show a node", func(ctx context.Context, in *named) (*body[api.Node], error) {
-		inv := backend(ctx).View()
+		inv := s.Mesh.View()
 		n, ok := inv.Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
@@ -68,12 +68,12 @@ func (s *server) nodes() {
 		Step string `path:"step" enum:"boot,install"`
 	},
 	) (*body[string], error) {
-		n, ok := backend(ctx).View().Node(in.Name)
+		n, ok := s.Mesh.View().Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
 		}
 		reveal(ctx, true)
-		text, err := backend(ctx).Script(n, in.Step)
+		text, err := s.Exporter.Script(n, in.Step)
 		return &body[string]{text}, err
 	})
 	on(s, api.RoleAdmin, "POST", "/v1/nodes", "Add a node with the next automatic name", func(ctx context.Context, in *struct {
@@ -142,20 +142,26 @@ func selectNodes(inv *inventory.Inventory, group, names string) ([]*inventory.No
 }
 
 // fillProgress sets the percentage of nodes with a running download.
-func (s *server) fillProgress(ctx context.Context, nodes []api.Node) {
-	var names []string
+func (s *Server) fillProgress(ctx context.Context, nodes []api.Node) {
 	at := map[string]int{}
 	for i, n := range nodes {
 		if n.Status != nil && n.Status.Stage == "install.download" {
-			names, at[n.Name] = append(names, n.Name), i
+			at[n.Name] = i
 		}
 	}
-	if len(names) == 0 {
+	if len(at) == 0 {
 		return
 	}
-	for name, p := range backend(ctx).Progress(ctx, names) {
+	for name, p := range s.Reporter.Progress(ctx) {
 		if i, ok := at[name]; ok {
 			nodes[i].Status.Percent, nodes[i].Status.Age = p.Percent, p.Age
 		}
 	}
+}
+
+// machines returns the unknown machines with their switch ports.
+func (s *Server) machines(ctx context.Context) []api.Machine {
+	all := s.Reporter.Machines(ctx)
+	s.Switches.Locate(ctx, all)
+	return all
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // versionRoutes registers the operations on the versions of osimages.
-func versionRoutes(s *server) {
+func versionRoutes(s *Server) {
 	on(s, api.RoleAdmin, "DELETE", "/v1/versions/{name}", "Delete a version of an osimage, unless nodes boot or run the version", func(ctx context.Context, in *named) (*body[api.Written], error) {
 		return s.write(ctx, inventory.DeleteVersion{Version: in.Name})
 	})
@@ -25,14 +25,14 @@ func versionRoutes(s *server) {
 		To   string `query:"to" doc:"ID of the version, or its beginning; by default the newest earlier version that has run and has not failed"`
 	},
 	) (*body[api.Written], error) {
-		before := backend(ctx).View()
+		before := s.Mesh.View()
 		r, err := inventory.RollbackOf(before, in.Name, in.To)
 		if err != nil {
 			return nil, err
 		}
 		out, err := s.write(ctx, r.Change())
 		if err == nil && (out.Body.Entry != 0 || len(out.Body.Changes) > 0) {
-			describeRollback(&out.Body, before, resultOf(ctx, r.Change()), r)
+			describeRollback(&out.Body, before, s.resultOf(ctx, r.Change()), r)
 		}
 		return out, err
 	})
@@ -41,26 +41,26 @@ func versionRoutes(s *server) {
 		Version string `query:"version" doc:"ID of the version, or its beginning; by default the newest version that is not rolled back"`
 	},
 	) (*body[api.Written], error) {
-		c, err := promotionOf(backend(ctx).View(), in.Name, in.Version)
+		c, err := promotionOf(s.Mesh.View(), in.Name, in.Version)
 		if err != nil {
 			return nil, err
 		}
 		out, err := s.write(ctx, c)
 		if err == nil && (out.Body.Entry != 0 || len(out.Body.Changes) > 0) {
-			describePromotion(&out.Body, resultOf(ctx, c), c)
+			describePromotion(&out.Body, s.resultOf(ctx, c), c)
 		}
 		return out, err
 	})
 }
 
 // resultOf returns the state after a command that a request has written, or would write in a dry run.
-func resultOf(ctx context.Context, c inventory.Command) *inventory.Inventory {
+func (s *Server) resultOf(ctx context.Context, c inventory.Command) *inventory.Inventory {
 	if dry, _ := ctx.Value(dryRunKey{}).(bool); dry {
-		if _, _, then, _ := backend(ctx).Preview(caller(ctx).Asker(), c); then != nil {
+		if _, _, then, _ := s.Mesh.Preview(caller(ctx).Asker(), c); then != nil {
 			return then
 		}
 	}
-	return backend(ctx).View()
+	return s.Mesh.View()
 }
 
 // describeRollback adds the new boot version, and the nodes that still run the withdrawn versions.

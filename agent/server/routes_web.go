@@ -14,12 +14,6 @@ import (
 	"github.com/clustervision/luna/plan"
 )
 
-// WebBackend provides the data of the web page.
-type WebBackend interface {
-	// WebLink returns a link to the web page. The link has the role reader, and a limited lifetime.
-	WebLink(ctx context.Context, by api.Caller) (api.WebLink, error)
-}
-
 // stateLetters are the letters of OverviewRow.States.
 var stateLetters = map[string]byte{
 	state.Failed: 'f', state.Looping: 'l', state.Stalled: 's', state.Down: 'd', state.Booting: 'b', state.Service: 'v', state.New: 'n',
@@ -31,20 +25,20 @@ const (
 	maxSlowest = 20
 )
 
-func (s *server) web() {
+func (s *Server) web() {
 	on(s, api.RoleReader, "GET", "/v1/overview/nodes", "Show one page of the filtered and sorted table of nodes", s.nodeTable)
 	on(s, api.RoleReader, "POST", "/v1/web-links", "Create a link to the web page", func(ctx context.Context, _ *none) (*body[api.WebLink], error) {
-		l, err := backend(ctx).WebLink(ctx, caller(ctx))
+		l, err := s.Page.WebLink(caller(ctx))
 		return &body[api.WebLink]{l}, err
 	})
 	on(s, api.RoleReader, "GET", "/v1/overview", "Show the states of all nodes in a compact form", func(ctx context.Context, in *struct {
 		By string `query:"by" enum:"group,tag,switch" default:"group" doc:"a row for each group, tag or switch"`
 	},
 	) (*body[api.Overview], error) {
-		return recently(ctx, "overview by "+in.By, func() (api.Overview, error) { return overview(ctx, in.By) })
+		return recently(ctx, s, "overview by "+in.By, func() (api.Overview, error) { return s.overview(ctx, in.By) })
 	})
-	on(s, api.RoleReader, "GET", "/v1/nodes/{name}/overview", "Show the hardware of a node, and its files without contents", func(ctx context.Context, in *named) (*body[api.NodeOverview], error) {
-		inv := backend(ctx).View()
+	on(s, api.RoleReader, "GET", "/v1/nodes/{name}/overview", "Show the hardware of a node, and its files without contents", func(_ context.Context, in *named) (*body[api.NodeOverview], error) {
+		inv := s.Mesh.View()
 		n, ok := inv.Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
@@ -53,15 +47,12 @@ func (s *server) web() {
 	})
 }
 
-func overview(ctx context.Context, by string) (api.Overview, error) {
-	self, err := backend(ctx).Self(ctx)
-	if err != nil {
-		return api.Overview{}, err
-	}
-	states := backend(ctx).States(ctx, nil)
-	o := overviewOf(backend(ctx).View(), states, by, self.Time)
-	o.Groups = progressOf(backend(ctx).View(), states, self.Time)
-	o.Head = self.Name
+func (s *Server) overview(ctx context.Context, by string) (api.Overview, error) {
+	now := s.Config.Now().UTC()
+	states := s.Reporter.States(ctx, nil)
+	o := overviewOf(s.Mesh.View(), states, by, now)
+	o.Groups = progressOf(s.Mesh.View(), states, now)
+	o.Head = s.Mesh.Name
 	return o, nil
 }
 

@@ -9,23 +9,16 @@ import (
 	"github.com/clustervision/luna/internal/finding"
 )
 
-// DiagnosisBackend explains the problems of nodes.
-type DiagnosisBackend interface {
-	// Why returns the problems of the named nodes with their probable causes, the worst problem first. Nil selects the whole
-	// cluster, with unknown machines and heads. Notes follow the problems.
-	Why(ctx context.Context, nodes []string) []api.Finding
-}
-
-func (s *server) why() {
+func (s *Server) why() {
 	on(s, api.RoleReader, "GET", "/v1/why", "Explain the problems of nodes, unknown machines and heads", func(ctx context.Context, in *struct {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; the whole cluster by default"`
 		Notes bool   `query:"notes" doc:"also return hints about the selected nodes that are not problems"`
 	},
 	) (*body[[]api.Finding], error) {
 		if in.Names == "" {
-			return recently(ctx, fmt.Sprint("why, notes ", in.Notes), func() ([]api.Finding, error) { return findingsOf(ctx, nil, in.Notes), nil })
+			return recently(ctx, s, fmt.Sprint("why, notes ", in.Notes), func() ([]api.Finding, error) { return s.findingsOf(ctx, nil, in.Notes), nil })
 		}
-		nodes, err := selectNodes(backend(ctx).View(), "", in.Names)
+		nodes, err := selectNodes(s.Mesh.View(), "", in.Names)
 		if err != nil {
 			return nil, err
 		}
@@ -33,16 +26,16 @@ func (s *server) why() {
 		for i, n := range nodes {
 			names[i] = n.Name
 		}
-		return &body[[]api.Finding]{findingsOf(ctx, names, in.Notes)}, nil
+		return &body[[]api.Finding]{s.findingsOf(ctx, names, in.Notes)}, nil
 	})
 }
 
 // findingsOf returns the findings that the caller may see.
-func findingsOf(ctx context.Context, names []string, withNotes bool) []api.Finding {
+func (s *Server) findingsOf(ctx context.Context, names []string, withNotes bool) []api.Finding {
 	if !withNotes {
 		ctx = finding.WithoutNotes(ctx)
 	}
-	findings := slices.DeleteFunc(backend(ctx).Why(ctx, names), func(f api.Finding) bool { return f.Note && !withNotes })
+	findings := slices.DeleteFunc(s.Explainer.Why(ctx, names), func(f api.Finding) bool { return f.Note && !withNotes })
 	if caller(ctx).Role < api.RoleOperator {
 		for i := range findings {
 			findings[i].Output = nil

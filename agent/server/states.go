@@ -7,27 +7,21 @@ import (
 	"github.com/clustervision/luna/node/state"
 )
 
-// BriefStatesBackend returns the states for lists of nodes.
-type BriefStatesBackend interface {
-	// BriefStates is like States, but leaves out the comparison of settings, which renders the templates of every node.
-	BriefStates(ctx context.Context, names []string) []state.NodeState
-}
-
 type statesQuery struct {
 	Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
 	Brief bool   `query:"brief" doc:"leave out the field settings, for which the head renders the templates of the nodes"`
 }
 
-func (s *server) states() {
+func (s *Server) states() {
 	on(s, api.RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *statesQuery) (*body[[]state.NodeState], error) {
-		states := backend(ctx).States
+		states := s.Reporter.States
 		if in.Brief {
-			states = backend(ctx).BriefStates
+			states = s.Reporter.BriefStates
 		}
 		if in.Names == "" {
 			return &body[[]state.NodeState]{states(ctx, nil)}, nil
 		}
-		nodes, err := selectNodes(backend(ctx).View(), "", in.Names)
+		nodes, err := selectNodes(s.Mesh.View(), "", in.Names)
 		if err != nil {
 			return nil, err
 		}

@@ -57,9 +57,9 @@ func withoutNetboots(inv *inventory.Inventory, nodes []*inventory.Node) (others 
 }
 
 // syncRoutes registers the operations for the sync of running nodes. Only the record of a sync needs a quorum.
-func syncRoutes(s *server) {
+func syncRoutes(s *Server) {
 	collect := func(ctx context.Context, selection string) (filesync.Setups, error) {
-		inv := backend(ctx).View()
+		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, "", selection)
 		if err != nil {
 			return filesync.Setups{}, err
@@ -74,10 +74,10 @@ func syncRoutes(s *server) {
 		return setups, err
 	}
 	on(s, api.RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]filesync.Receipt]) (*none, error) {
-		return &none{}, backend(ctx).RecordSyncs(ctx, in.Body)
+		return &none{}, s.Redeploy.RecordSyncs(ctx, in.Body)
 	})
 	on(s, api.RoleOperator, "POST", "/v1/surveys", "Record which configured network cards running nodes lack", func(ctx context.Context, in *body[[]filesync.Survey]) (*none, error) {
-		return &none{}, backend(ctx).RecordSurveys(ctx, in.Body)
+		return &none{}, s.Redeploy.RecordSurveys(ctx, in.Body)
 	})
 	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/setup", "Show the files and accounts of nodes, with their secrets", func(ctx context.Context, in *struct {
 		Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
@@ -110,7 +110,7 @@ func syncRoutes(s *server) {
 				progress(api.JobEvent{Phase: phaseSync, Message: text})
 			}
 			done := func(result filesync.SyncResult) { progress(api.JobEvent{Phase: phaseSync, Sync: &result}) }
-			if err := filesync.RunRecorded(ctx, setups, login, r, backend(ctx), done); err != nil {
+			if err := filesync.RunRecorded(ctx, setups, login, r, s.Redeploy, done); err != nil {
 				progress(api.JobEvent{Phase: phaseSync, Message: api.SyncNotRecorded + err.Error()})
 			}
 			progress(api.JobEvent{Phase: api.JobDone})

@@ -5,30 +5,19 @@ import (
 
 	"github.com/clustervision/luna/agent/audit"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
-// TurnBackend keeps the results of canaries for all rollouts.
-type TurnBackend interface {
-	// AddStandings completes deployments. If the caller asks for no turns, an unproven canary also becomes a refusal.
-	AddStandings(inv *inventory.Inventory, all []api.Deployment, asksForTurns bool)
-	// Busy returns those of the nodes on which a rollout works.
-	Busy(inv *inventory.Inventory, nodes []*inventory.Node) []string
-	// Turns handles a request of a rollout.
-	Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error)
-}
-
-func turnRoutes(s *server) {
+func turnRoutes(s *Server) {
 	// A thousand commands can wait for one canary, so this request is much cheaper than a deployment.
-	on(s, api.RoleOperator, "GET", "/v1/turns/{name}", "List the selected nodes on which a rollout works", func(ctx context.Context, in *named) (*body[[]string], error) {
-		inv := backend(ctx).View()
+	on(s, api.RoleOperator, "GET", "/v1/turns/{name}", "List the selected nodes on which a rollout works", func(_ context.Context, in *named) (*body[[]string], error) {
+		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err
 		}
-		return &body[[]string]{backend(ctx).Busy(inv, nodes)}, nil
+		return &body[[]string]{s.Redeploy.Busy(inv, nodes)}, nil
 	})
 	on(s, api.RoleOperator, "POST", "/v1/turns", "Record the results of a rollout, and ask which nodes may restart", func(ctx context.Context, in *body[canary.TurnRequest]) (*body[canary.Turns], error) {
 		if in.Body.Overrule != nil && !in.Body.Plan {
@@ -37,7 +26,7 @@ func turnRoutes(s *server) {
 			}
 			audit.Of(ctx).Begin("POST /v1/turns (overrule)", hostlist.Compress(in.Body.Overrule))
 		}
-		answer, err := backend(ctx).Turns(ctx, in.Body)
+		answer, err := s.Redeploy.Turns(ctx, in.Body)
 		return &body[canary.Turns]{answer}, err
 	})
 }

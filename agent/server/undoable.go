@@ -30,35 +30,35 @@ type undoCheck struct {
 }
 
 // mark sets Undoable in the entries whose undo passes a dry run.
-func (u *undoChecks) mark(ctx context.Context, b Backend, entries []api.Entry) {
+func (u *undoChecks) mark(ctx context.Context, s *Server, entries []api.Entry) {
 	start := time.Now()
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if newest := newestChange(b.View()); newest != u.newest {
+	if newest := newestChange(s.Mesh.View()); newest != u.newest {
 		u.newest = newest
 		u.results = map[uint64]undoCheck{}
 	}
 	for i, e := range entries {
 		if start.After(u.results[e.ID].expires) && time.Since(start) < undoBudget {
-			u.results[e.ID] = checkUndo(ctx, b, e.ID)
+			u.results[e.ID] = s.checkUndo(ctx, e.ID)
 		}
 		entries[i].Undoable = u.results[e.ID].accepted
 	}
 }
 
-func checkUndo(ctx context.Context, b Backend, entry uint64) undoCheck {
+func (s *Server) checkUndo(ctx context.Context, entry uint64) undoCheck {
 	start := time.Now()
-	accepted := accepts(ctx, b, inventory.UndoChange{Entry: entry})
+	accepted := s.accepts(ctx, inventory.UndoChange{Entry: entry})
 	return undoCheck{start.Add(undoAge + undoPatience*time.Since(start)), accepted}
 }
 
 // accepts is an administrator's dry run without the description of the changes.
-func accepts(ctx context.Context, b Backend, c inventory.Command) bool {
-	now := b.View()
-	_, _, then, err := b.Preview(inventory.Asker{}, c)
+func (s *Server) accepts(ctx context.Context, c inventory.Command) bool {
+	now := s.Mesh.View()
+	_, _, then, err := s.Mesh.Preview(inventory.Asker{}, c)
 	if err != nil || then == nil {
 		return false
 	}
-	_, err = checksFor(ctx, b, api.Caller{Role: api.RoleAdmin}).Run(checks.Fault, c, now, then)
+	_, err = s.checksFor(ctx, api.Caller{Role: api.RoleAdmin}).Run(checks.Fault, c, now, then)
 	return err == nil
 }

@@ -45,44 +45,20 @@ func encoded(o any) any {
 	return o
 }
 
-// StateBackend reads and changes the replicated state.
-type StateBackend interface {
-	// View returns the inventory of the local head.
-	View() *inventory.Inventory
-	// Fresh returns when View has all changes from before the call. If the local head cannot confirm the newest
-	// state, the error has the reason. An *inventory.Error means that the head must not answer at all.
-	Fresh(ctx context.Context) error
-	// Prepare completes a command. Prepare returns an error if the local head lacks a directory, a kernel or a user
-	// for the command.
-	Prepare(ctx context.Context, c inventory.Command) (inventory.Command, error)
-	// PortNotices is the check of the switch ports that a command sets.
-	PortNotices(c inventory.Command, before, after *inventory.Inventory) ([]string, error)
-	// Preview returns the result, the changes and the resulting state of a command without applying the command.
-	Preview(by inventory.Asker, c inventory.Command) (inventory.Result, []inventory.Change, *inventory.Inventory, error)
-	// Propose commits a command and returns when the local head has applied the command. If the state machine
-	// refuses the command, the error is in the result.
-	Propose(ctx context.Context, by inventory.Asker, c inventory.Command) (inventory.Result, error)
-	// Forwarded applies a command of a remote head, if the local head is the leader. Otherwise Forwarded returns an
-	// error and does not forward the command again.
-	Forwarded(ctx context.Context, command []byte) (api.Applied, error)
-	// ReadIndex returns the index of the newest state in the Raft log, if the local head is the leader.
-	ReadIndex(ctx context.Context) (uint64, error)
-}
-
 type dryRunKey struct{}
 
 // preview returns an error if a check refuses a command. For a dry run, preview also returns the result and the expected
 // changes. Otherwise the leader decides about all other errors, because the local state may be old.
-func preview(ctx context.Context, b Backend, c inventory.Command, dry bool) (r inventory.Result, out api.Written, err error) {
-	now := b.View()
-	r, changes, then, err := b.Preview(caller(ctx).Asker(), c)
+func (s *Server) preview(ctx context.Context, c inventory.Command, dry bool) (r inventory.Result, out api.Written, err error) {
+	now := s.Mesh.View()
+	r, changes, then, err := s.Mesh.Preview(caller(ctx).Asker(), c)
 	if err != nil && dry {
 		return r, out, err
 	}
 	if then == nil {
 		return r, out, nil
 	}
-	head := checksFor(ctx, b, caller(ctx))
+	head := s.checksFor(ctx, caller(ctx))
 	faults, err := head.Run(checks.Fault, c, now, then)
 	if err != nil {
 		return r, out, err
@@ -115,26 +91,26 @@ func announce(w *api.Written, effects []string, dry bool) {
 
 // commit applies a command that passes the checks. Propose is the last use of the command, so the memory of a large
 // document is free while the state machine applies its own copy.
-func commit(ctx context.Context, b Backend, c inventory.Command) (inventory.Result, api.Written, error) {
-	r, previewed, err := preview(ctx, b, c, false)
+func (s *Server) commit(ctx context.Context, c inventory.Command) (inventory.Result, api.Written, error) {
+	r, previewed, err := s.preview(ctx, c, false)
 	if err != nil {
 		return r, previewed, err
 	}
 	intent := inventory.IntentOf(c)
-	r, err = b.Propose(ctx, caller(ctx).Asker(), c)
-	out := mesh.WrittenOf(b.View(), intent, r)
+	r, err = s.Mesh.Propose(ctx, caller(ctx).Asker(), c)
+	out := mesh.WrittenOf(s.Mesh.View(), intent, r)
 	out.Warnings = append(out.Warnings, previewed.Warnings...)
 	out.Sync = previewed.Sync
 	return r, out, err
 }
 
 // write applies a command, or returns the expected changes if the request is a dry run.
-func (s *server) write(ctx context.Context, c inventory.Command) (*body[api.Written], error) {
-	c, err := backend(ctx).Prepare(ctx, c)
+func (s *Server) write(ctx context.Context, c inventory.Command) (*body[api.Written], error) {
+	c, err := s.Prepare(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	notices, err := checksFor(ctx, backend(ctx), caller(ctx)).Run(checks.Hint, c, backend(ctx).View(), nil)
+	notices, err := s.checksFor(ctx, caller(ctx)).Run(checks.Hint, c, s.Mesh.View(), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -146,9 +122,9 @@ func (s *server) write(ctx context.Context, c inventory.Command) (*body[api.Writ
 	var r inventory.Result
 	var out api.Written
 	if dry {
-		r, out, err = preview(ctx, backend(ctx), c, true)
+		r, out, err = s.preview(ctx, c, true)
 	} else {
-		r, out, err = commit(ctx, backend(ctx), c)
+		r, out, err = s.commit(ctx, c)
 	}
 	if err != nil {
 		return nil, err
@@ -167,10 +143,10 @@ func (s *server) write(ctx context.Context, c inventory.Command) (*body[api.Writ
 }
 
 // apply makes the same change to all named objects.
-func apply[T any](ctx context.Context, s *server, names []string, p inventory.Patch[T], in EditQuery, mode inventory.Mode) (*body[api.Written], error) {
+func apply[T any](ctx context.Context, s *Server, names []string, p inventory.Patch[T], in EditQuery, mode inventory.Mode) (*body[api.Written], error) {
 	d, err := inventory.Edit(names, p, in.Increment)
 	if err == nil {
-		err = d.ValidateIn(backend(ctx).View()) // an invalid request needs no entry in the Raft log
+		err = d.ValidateIn(s.Mesh.View()) // an invalid request needs no entry in the Raft log
 	}
 	if err != nil {
 		return nil, err

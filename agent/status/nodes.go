@@ -21,13 +21,13 @@ const speedSample = 1000
 func (r *Reporter) States(ctx context.Context, names []string) []state.NodeState {
 	inv := r.mesh.View()
 	now := r.mesh.Clocks.Now()
-	progress := r.Progress(ctx, nil)
+	progress := r.Progress(ctx)
 	return withSettings(inv, statesOf(inv, now, names, progress))
 }
 
-// BriefStates implements [api.BriefStatesBackend].
+// BriefStates is like States, but leaves out the comparison of settings, which renders the templates of every node.
 func (r *Reporter) BriefStates(ctx context.Context, names []string) []state.NodeState {
-	askHeads := func() map[string]state.Progress { return r.Progress(ctx, nil) }
+	askHeads := func() map[string]state.Progress { return r.Progress(ctx) }
 	return briefStates(r.mesh.View(), r.mesh.Clocks.Now(), names, askHeads)
 }
 
@@ -61,7 +61,7 @@ func statesOf(inv *inventory.Inventory, now time.Time, names []string, progress 
 // Booting returns the names of the booting nodes.
 func (r *Reporter) Booting(ctx context.Context) []string {
 	names := []string{}
-	for _, s := range reviewNodes(r.mesh.View(), r.mesh.Clocks.Now(), r.Progress(ctx, nil)).states {
+	for _, s := range reviewNodes(r.mesh.View(), r.mesh.Clocks.Now(), r.Progress(ctx)).states {
 		if state.NeedsHead(s) {
 			names = append(names, s.Name)
 		}

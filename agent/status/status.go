@@ -45,11 +45,8 @@ func FreeCaches(ctx context.Context, r *Reporter) error {
 	}
 }
 
-// Self returns the status of the local head.
-func (r *Reporter) Self(context.Context) (api.HeadStatus, error) { return r.mesh.Status(), nil }
-
 // Progress returns the running downloads of the nodes, from every head.
-func (r *Reporter) Progress(ctx context.Context, _ []string) map[string]state.Progress {
+func (r *Reporter) Progress(ctx context.Context) map[string]state.Progress {
 	return progressIn(r.mesh.AskAll(ctx))
 }
 
@@ -146,7 +143,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 		return api.ClusterStatus{}, err
 	}
 	inv, now := m.Present(), m.Clocks.Now()
-	nodes, votes := reviewNodes(inv, now, r.Progress(ctx, nil)), m.Votes()
+	nodes, votes := reviewNodes(inv, now, r.Progress(ctx)), m.Votes()
 	s := api.ClusterStatus{
 		Asked: m.Name, Format: inv.Format(), Heads: heads, Duties: dutiesOf(inv), Images: imagesOf(inv), Leader: m.Leader(),
 		Nodes: nodes.counts, Problems: nodes.list(), Service: nodes.service, Maintenance: nodes.maintenance,

@@ -3,7 +3,6 @@
 package web
 
 import (
-	"context"
 	"crypto/x509"
 	"embed"
 	"fmt"
@@ -155,7 +154,7 @@ func (p *Page) Caller(r *http.Request) (c api.Caller, ok bool) {
 }
 
 // WebLink returns a link for the user. A link of a user with a credential is valid until the credential is revoked.
-func (p *Page) WebLink(_ context.Context, by api.Caller) (api.WebLink, error) {
+func (p *Page) WebLink(by api.Caller) (api.WebLink, error) {
 	inv := p.View()
 	c, ok := inv.Cluster()
 	if !ok {

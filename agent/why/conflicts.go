@@ -6,17 +6,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clustervision/luna/agent/doctor"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/node/state"
 )
 
 // maxProbed limits the nodes whose addresses a request looks for on the wire. luna doctor looks for all addresses.
 const maxProbed = 256
-
-// wireSources are Sources that can find address conflicts.
-type wireSources interface {
-	ConflictFindings(ctx context.Context, nodes []string) []finding.Warning
-}
 
 // conflictChecks keeps the last result for the whole cluster, because an open web page asks every few seconds.
 type conflictChecks struct {
@@ -26,13 +22,9 @@ type conflictChecks struct {
 }
 
 // find returns the address conflicts of the selected nodes. In a large cluster without a selection, nodes with problems come first.
-func (c *conflictChecks) find(ctx context.Context, sources Sources, selected []string, states []state.NodeState) []finding.Warning {
-	wire, ok := sources.(wireSources)
-	if !ok {
-		return nil
-	}
+func (c *conflictChecks) find(ctx context.Context, d *doctor.Doctor, selected []string, states []state.NodeState) []finding.Warning {
 	if selected != nil {
-		return wire.ConflictFindings(ctx, selected[:min(len(selected), maxProbed)])
+		return d.ConflictFindings(ctx, selected[:min(len(selected), maxProbed)])
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -43,7 +35,7 @@ func (c *conflictChecks) find(ctx context.Context, sources Sources, selected []s
 				nodes = append(nodes, s.Name)
 			}
 		}
-		c.warnings = wire.ConflictFindings(ctx, nodes[:min(len(nodes), maxProbed)])
+		c.warnings = d.ConflictFindings(ctx, nodes[:min(len(nodes), maxProbed)])
 		c.at = time.Now()
 	}
 	return c.warnings

@@ -9,6 +9,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clustervision/luna/agent/console"
+	"github.com/clustervision/luna/agent/doctor"
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/observe"
+	"github.com/clustervision/luna/agent/power"
+	"github.com/clustervision/luna/agent/status"
+	"github.com/clustervision/luna/agent/switches"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/diagnosis"
 	"github.com/clustervision/luna/internal/finding"
@@ -32,27 +39,19 @@ const (
 )
 
 // Sources are the parts of the agent that observe nodes and heads.
-type Sources interface {
-	View() *inventory.Inventory
-	Status(ctx context.Context) (api.ClusterStatus, error)
-	States(ctx context.Context, names []string) []state.NodeState
-	Events(ctx context.Context, q api.EventQuery) []api.Event
-	Machines(ctx context.Context) []api.Machine
-	MACs(ctx context.Context) ([]api.PortMAC, error)
-	Power(ctx context.Context, nodes string, r api.PowerRequest, forward bool, progress func(api.JobEvent)) error
-	Lines(ctx context.Context, node string) []string
-}
-
-// narrowSources are Sources that can leave out facts whose cost grows with the cluster.
-type narrowSources interface {
-	Health(ctx context.Context) (api.ClusterStatus, error)
-	MachineEvents(ctx context.Context, q api.EventQuery) []api.Event
+type Sources struct {
+	Mesh     *mesh.Mesh
+	Reporter *status.Reporter
+	Observer *observe.Observer
+	Switches *switches.Switches
+	Power    *power.Controller
+	Console  *console.Console
+	Doctor   *doctor.Doctor
 }
 
 // Explainer answers the requests of luna why.
 type Explainer struct {
 	sources Sources
-	now     func() time.Time
 
 	mu    sync.Mutex // held while BMCs and consoles are asked, so concurrent requests share the answers
 	known map[string]machine
@@ -68,34 +67,35 @@ type machine struct {
 	lines []string
 }
 
-// New returns an Explainer. The function now returns the time by the clocks of most heads.
-func New(s Sources, now func() time.Time) *Explainer {
-	return &Explainer{sources: s, now: now, known: map[string]machine{}}
+// New returns an Explainer.
+func New(s Sources) *Explainer {
+	return &Explainer{sources: s, known: map[string]machine{}}
 }
 
 // Why explains the problems of the named nodes, or of the whole cluster if names is nil.
 func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
-	f := diagnosis.Facts{Now: e.now(), Inventory: e.sources.View(), Selected: names}
-	status := e.sources.Status
+	f := diagnosis.Facts{Now: e.sources.Mesh.Clocks.Now(), Inventory: e.sources.Mesh.View(), Selected: names}
+	cluster := e.sources.Reporter.Status
 	var related []string // nil: all nodes
 	if names != nil {
 		related = diagnosis.Related(f.Inventory, names)
-		if narrow, ok := e.sources.(narrowSources); ok {
-			status = narrow.Health
-		}
+		cluster = e.sources.Reporter.Health // without the facts whose cost grows with the cluster
 	}
 	var conflicts []finding.Warning
 	var parts sync.WaitGroup
-	parts.Go(func() { f.Cluster, _ = status(ctx) }) // after an error, the findings have no heads
-	parts.Go(func() { f.Machines = e.sources.Machines(ctx) })
-	parts.Go(func() { f.Ports, _ = e.sources.MACs(ctx) }) // after an error, the findings have no switch ports
-	parts.Go(func() { f.CardEvents = e.cardEvents(ctx, f.Inventory, names) })
+	parts.Go(func() { f.Cluster, _ = cluster(ctx) }) // after an error, the findings have no heads
 	parts.Go(func() {
-		f.States = e.sources.States(ctx, related)
+		f.Machines = e.sources.Reporter.Machines(ctx)
+		e.sources.Switches.Locate(ctx, f.Machines)
+	})
+	parts.Go(func() { f.Ports, _ = e.sources.Switches.MACs(ctx) }) // after an error, the findings have no switch ports
+	parts.Go(func() { f.CardEvents = cardEvents(ctx, f.Inventory, names, e.sources.Observer.MachineEvents) })
+	parts.Go(func() {
+		f.States = e.sources.Reporter.States(ctx, related)
 		parts.Go(func() { f.Events = e.events(ctx, f.States, names != nil, f.Now.Add(-eventsAge)) })
 		known := diagnosis.Facts{Now: f.Now, Inventory: f.Inventory, Selected: names, States: f.States} // the other parts still write to f
 		parts.Go(func() { f.RefusesSSH = e.ssh.findings(ctx, sshTargets(known, isNeighbour), names != nil) })
-		parts.Go(func() { conflicts = e.conflicts.find(ctx, e.sources, names, known.States) })
+		parts.Go(func() { conflicts = e.conflicts.find(ctx, e.sources.Doctor, names, known.States) })
 		asked, maxAge := names, selectedAge
 		if names == nil {
 			asked, maxAge = withCritical(f.Inventory, withProblem(f.States)), clusterAge
@@ -126,11 +126,11 @@ func (e *Explainer) events(ctx context.Context, states []state.NodeState, select
 	if len(nodes) <= hostlist.MaxNames { // otherwise all nodes
 		q.Node = hostlist.Compress(nodes)
 	}
-	return e.machineEvents(ctx, q)
+	return e.sources.Observer.MachineEvents(ctx, q)
 }
 
 // cardEvents returns the events of the first maxAsked selected nodes with several boot cards. Their last boot can have any age.
-func (e *Explainer) cardEvents(ctx context.Context, inv *inventory.Inventory, selected []string) map[string][]api.Event {
+func cardEvents(ctx context.Context, inv *inventory.Inventory, selected []string, events func(context.Context, api.EventQuery) []api.Event) map[string][]api.Event {
 	nodes := slices.DeleteFunc(slices.Clone(selected), func(name string) bool {
 		n, exists := inv.Node(name)
 		return !exists || n.OtherMACs == nil
@@ -140,18 +140,10 @@ func (e *Explainer) cardEvents(ctx context.Context, inv *inventory.Inventory, se
 	}
 	q := api.EventQuery{Node: hostlist.Compress(nodes[:min(len(nodes), maxAsked)])}
 	byNode := map[string][]api.Event{}
-	for _, event := range e.machineEvents(ctx, q) {
+	for _, event := range events(ctx, q) {
 		byNode[event.Node] = append(byNode[event.Node], event)
 	}
 	return byNode
-}
-
-// machineEvents leaves out the changes of the inventory, if the sources can.
-func (e *Explainer) machineEvents(ctx context.Context, q api.EventQuery) []api.Event {
-	if narrow, ok := e.sources.(narrowSources); ok {
-		return narrow.MachineEvents(ctx, q)
-	}
-	return e.sources.Events(ctx, q)
 }
 
 // withProblem returns the nodes whose state is a problem.
@@ -207,7 +199,7 @@ func (e *Explainer) consoles(ctx context.Context, nodes []string) map[string][]s
 	)
 	for _, name := range nodes {
 		parts.Go(func() {
-			lines := e.sources.Lines(ctx, name)
+			lines := e.sources.Console.Lines(ctx, name)
 			mu.Lock()
 			defer mu.Unlock()
 			all[name] = lines
@@ -236,7 +228,7 @@ func (e *Explainer) ask(ctx context.Context, nodes []string, r api.PowerRequest)
 		return results
 	}
 	// An error concerns the whole request. The findings then have no power states.
-	_ = e.sources.Power(ctx, hostlist.Compress(nodes), r, true, func(event api.JobEvent) {
+	_ = e.sources.Power.Power(ctx, hostlist.Compress(nodes), r, true, func(event api.JobEvent) {
 		if event.Power != nil && event.Power.Head != "" { // without a head, the node has no BMC
 			results[event.Power.Node] = *event.Power
 		}

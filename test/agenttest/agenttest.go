@@ -67,6 +67,14 @@ func Witness(c *config.Config) { c.Witness = true }
 // Start starts an unjoined agent. Each function may change the configuration.
 func Start(tb testing.TB, name string, as ...func(*config.Config)) *Head {
 	tb.Helper()
+	c := configure(tb, name, as)
+	h := &Head{Name: name, Config: c, Client: Client(c.Socket)}
+	h.Run(tb)
+	return h
+}
+
+func configure(tb testing.TB, name string, as []func(*config.Config)) config.Config {
+	tb.Helper()
 	// The path of t.TempDir may be too long for a socket.
 	dir, err := os.MkdirTemp("", "luna")
 	if err != nil {
@@ -84,9 +92,7 @@ func Start(tb testing.TB, name string, as ...func(*config.Config)) *Head {
 	for _, change := range as {
 		change(&c)
 	}
-	h := &Head{Name: name, Config: c, Client: Client(c.Socket)}
-	h.Run(tb)
-	return h
+	return c
 }
 
 // address returns a loopback address unique to the head, also among concurrent test processes. The heads can
@@ -254,7 +260,12 @@ func (h *Head) TryDo(c inventory.Command) (inventory.Result, error) {
 	if err != nil {
 		return inventory.Result{}, err
 	}
-	r, err := m.Propose(ctx, inventory.Asker{By: "test"}, c)
+	var r inventory.Result
+	if _, isFirst := c.(inventory.InitCluster); isFirst {
+		r, err = m.ProposeFormat(ctx, inventory.Asker{By: "test"}, c, inventory.FormatVersion)
+	} else {
+		r, err = m.Propose(ctx, inventory.Asker{By: "test"}, c)
+	}
 	if err == nil && r.Error != nil {
 		err = r.Error
 	}

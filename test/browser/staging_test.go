@@ -17,8 +17,8 @@ import (
 // TestStagedImage verifies the states of the versions of a staged osimage, and that a comment remains text.
 func TestStagedImage(t *testing.T) {
 	h := newHead(t, noDisk)
-	h.do(t, kit.AddGroup{Name: "gpu", OSImage: "compute", Network: "cluster"})
-	h.do(t, inventory.Apply{Mode: inventory.ModeChange, Document: inventory.Document{Luna: inventory.DocumentVersion, OSImages: inventory.Objects[inventory.OSImageSettings]{
+	h.Do(t, kit.AddGroup{Name: "gpu", OSImage: "compute", Network: "cluster"})
+	h.Do(t, inventory.Apply{Mode: inventory.ModeChange, Document: inventory.Document{Luna: inventory.DocumentVersion, OSImages: inventory.Objects[inventory.OSImageSettings]{
 		"compute": inventory.Given(inventory.OSImageSettings{Staged: true}, "staged"),
 	}}})
 	const second, third, comment = "2222222222222222", "3333333333333333", "add <b>htop</b> & tmux"
@@ -26,10 +26,10 @@ func TestStagedImage(t *testing.T) {
 	for i, v := range []inventory.ImageVersion{{ID: second, Comment: comment}, {ID: third, Comment: strings.Repeat("x", 200)}} {
 		v.Created, v.KernVer, v.TokenInInitrd = h.start.Add(time.Duration(i)*time.Second), "6.1.0-9-amd64", true
 		v.Root, v.Kernel, v.Initrd = file, file, file
-		h.do(t, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v})
+		h.Do(t, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v})
 	}
 	gpu, _ := h.View().Group("gpu")
-	h.do(t, inventory.PromoteVersion{OSImage: "compute", Version: second, Except: []inventory.ID{gpu.ID}})
+	h.Do(t, inventory.PromoteVersion{OSImage: "compute", Version: second, Except: []inventory.ID{gpu.ID}})
 
 	b := open(t, h.link(t))
 	b.wait(t, views[0].shown)
@@ -54,7 +54,7 @@ func TestStagedImage(t *testing.T) {
 		t.Error("a long comment makes the table wider than the window")
 	}
 
-	h.do(t, inventory.PromoteVersion{OSImage: "compute", Version: third})
+	h.Do(t, inventory.PromoteVersion{OSImage: "compute", Version: third})
 	b.do(t, chromedp.Reload())
 	b.wait(t, `document.querySelector("main table")?.innerText.includes("compute,gpu")`)
 	expect("State", "promoted: nodes of group compute,gpu boot this version", "was promoted", "was promoted")
