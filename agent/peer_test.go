@@ -17,7 +17,7 @@ func TestImportFromPeers(t *testing.T) {
 	for _, sample := range [][2]string{
 		{"warewulf46.conf", "rocky-9-cuda"}, {"warewulf43.conf", "rocky-8"}, {"xcat.stanza", "rhels9-x86_64-netboot-compute"},
 	} {
-		line, before := "import ../cli/internal/peer/testdata/"+sample[0], a.luna("export --secrets")
+		line, before := "import ../cli/migrate/testdata/"+sample[0], a.luna("export --secrets")
 		out := a.luna(line+" --dry-run", "Not carried over:", "luna osimage import "+sample[1]+" SOURCE")
 		out += a.luna(line + " --dry-run -o json")
 		if a.luna("export --secrets") != before {
@@ -57,7 +57,7 @@ func TestImportKeepsNamesAndAddresses(t *testing.T) {
 		{"diskful.stanza", "node get store1 hostname", "store1.hpc.example.org"},
 		{"disks.conf", "group get scratch disks", "/scratch"},
 	} {
-		line := "import ../cli/internal/peer/testdata/" + sample[0]
+		line := "import ../cli/migrate/testdata/" + sample[0]
 		a.luna(line)
 		a.luna(line, "no difference")
 		a.luna(sample[1], sample[2])
@@ -67,7 +67,7 @@ func TestImportKeepsNamesAndAddresses(t *testing.T) {
 
 	a.luna("network add lan network=10.97.0.0/16")
 	a.luna("group add g osimage=el9 BOOTIF=lan")
-	a.refused("import -g g --column ADMIN_MAC=mac ../cli/internal/input/testdata/mapping.csv", "ADMIN_IP=ip")
-	a.luna("import -g g ../cli/internal/input/testdata/prefix.csv")
+	a.refused("import -g g --column ADMIN_MAC=mac ../cli/input/testdata/mapping.csv", "ADMIN_IP=ip")
+	a.luna("import -g g ../cli/input/testdata/prefix.csv")
 	a.luna("node get m2 BOOTIF", "10.97.5.102")
 }
