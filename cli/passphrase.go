@@ -62,7 +62,8 @@ func hasSeveralLines(f *os.File) bool {
 
 // checkEncoding refuses UTF-32, and UTF-16 without a mark. Random bytes are a valid passphrase, but have few zeros.
 func (p passphrase) checkEncoding() error {
-	if strings.Count(p.text, "\x00") <= len(p.text)/3 {
+	zeros := strings.Count(p.text, "\x00")
+	if isWideText := zeros > len(p.text)/3 && zeros < len(p.text); !isWideText {
 		return nil
 	}
 	_, err := textfile.Read(p.file, []byte(p.text))
