@@ -3,10 +3,12 @@ package api
 import (
 	"bytes"
 	"encoding/json/jsontext"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 
+	"github.com/clustervision/luna/internal/bounded"
 	"github.com/clustervision/luna/internal/jsonsize"
 	"github.com/clustervision/luna/inventory"
 )
@@ -40,29 +42,31 @@ var (
 
 // check returns an error if JSON exceeds the limit. It leaves syntax errors to the parser.
 func (most amount) check(subject string, b []byte) error {
-	var excess string
 	switch has := jsonsize.Of(b); {
 	case has.Depth > most.depth:
-		excess = fmt.Sprintf("too deep: at most %d levels", most.depth)
-	case len(b) > most.indented:
-		excess = fmt.Sprintf("too large: at most %d MB with blanks", most.indented>>20)
+		return exceeds(subject, "too deep: at most %d levels", most.depth)
 	case has.Values > most.values, len(b) >= most.bytes && len(compact(b)) >= most.bytes:
-		excess = fmt.Sprintf("too large: at most %d MB and %d values", most.bytes>>20, most.values)
+		return exceeds(subject, "too large: at most %d MB and %d values", most.bytes>>20, most.values)
 	case has.SecondLevel > most.objects:
-		excess = fmt.Sprintf("too large: at most %d objects", most.objects)
-	default:
-		return nil
+		return exceeds(subject, "too large: at most %d objects", most.objects)
 	}
-	return inventory.Errorf(inventory.KindInvalid, "", "", "%s is %s are possible", subject, excess)
+	return nil
 }
 
 // read returns the JSON in r, or an error beyond the limit.
 func (most amount) read(subject string, r io.Reader) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(r, int64(most.indented)+1))
-	if err != nil {
+	b, err := bounded.ReadAll(r, int64(most.indented))
+	switch {
+	case errors.Is(err, bounded.ErrTooLong):
+		return nil, exceeds(subject, "too large: at most %d MB with blanks", most.indented>>20)
+	case err != nil:
 		return nil, err
 	}
 	return b, most.check(subject, b)
+}
+
+func exceeds(subject, format string, limits ...any) error {
+	return inventory.Errorf(inventory.KindInvalid, "", "", "%s is %s are possible", subject, fmt.Sprintf(format, limits...))
 }
 
 // compact returns a copy of JSON without the blanks between its values. Invalid JSON keeps them.
