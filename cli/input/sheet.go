@@ -1,19 +1,13 @@
 package input
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/csv"
-	"errors"
 	"fmt"
-	"io"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -30,6 +24,8 @@ type row struct {
 	kinds map[int]cellKind
 	// marked reports whether the row begins with #. heading marks a row whose first value spans several columns.
 	marked, heading bool
+	// err is the error of a row that is not valid CSV. The row has no cells, and does no harm above the header.
+	err error
 }
 
 // cell returns a cell without the blanks around it, or "" beyond the end of the row.
@@ -80,14 +76,25 @@ func columnLetters(i int) string {
 type sheet struct {
 	name          string // for messages
 	above, header row
-	next          func() (row, error) // io.EOF after the last row
+	rows          []row // below the header
+}
+
+// sheetOf returns the sheet whose header is the row with the index at.
+func sheetOf(file string, rows []row, at int) *sheet {
+	s := &sheet{name: file, header: rows[at], rows: rows[at+1:]}
+	if at > 0 {
+		s.above = rows[at-1]
+	}
+	return s
 }
 
 // joinHeader makes the next row the header, if it has the titles below groups such as BMC. The titles of the first row stay in
 // the columns that have no second title.
 func (s *sheet) joinHeader(o *TableOptions) {
-	next := s.next
-	second, err := next()
+	if len(s.rows) == 0 {
+		return
+	}
+	second := s.rows[0]
 	hasName, hasTitle := false, false
 	for i := range min(len(second.cells), maxColumns) {
 		if below := second.cell(i); below != "" {
@@ -97,17 +104,13 @@ func (s *sheet) joinHeader(o *TableOptions) {
 		}
 	}
 	if hasName || !hasTitle || second.hasAddress() {
-		s.next = func() (row, error) {
-			s.next = next
-			return second, err
-		}
 		return
 	}
 	second.cells = append(second.cells, make([]string, max(0, len(s.header.cells)-len(second.cells)))...)
 	for i := range second.cells {
 		second.cells[i] = cmp.Or(second.cell(i), s.header.cell(i))
 	}
-	s.above, s.header = s.header, second
+	s.above, s.header, s.rows = s.header, second, s.rows[1:]
 }
 
 // maxTitleRows limits the rows above the header.
@@ -149,126 +152,9 @@ func noHeader(file string, rows []row) error {
 
 var yamlKey = regexp.MustCompile(`^[a-z][\w ]*: |:$`)
 
-// separatorLine matches the first line with which a file tells Excel its delimiter.
-var separatorLine = regexp.MustCompile(`^"?sep=([,;\t|])"?[,;\t]*\n`)
-
-// csvSheet finds the delimiter and the header of a table in a text file. The best header determines the delimiter.
-func (o *TableOptions) csvSheet(file string, content []byte) (*sheet, error) {
-	text, err := Text(file, content)
-	if err != nil {
-		return nil, BadFile("%v, which Excel calls CSV UTF-8, or as xlsx", err)
-	}
-	if separators(text) > maxAtOnce {
-		return nil, BadFile("%s has more than %d values", file, maxAtOnce)
-	}
-	delimiters := ",;\t|"
-	if m := separatorLine.FindSubmatch(text); m != nil {
-		delimiters = string(m[1])
-	}
-	var widest []row
-	for _, comment := range []rune{'#', 0} { // the header itself begins with # if its first column has the numbers of the rows
-		var found *sheet
-		most := 0
-		for _, delimiter := range delimiters {
-			r := newCSVReader(file, text, delimiter, comment)
-			rows := r.firstRows(maxTitleRows + 1)
-			if comment != 0 && cellCount(rows) > cellCount(widest) {
-				widest = rows
-			}
-			if at, score := o.findHeader(rows); score > most {
-				r = newCSVReader(file, text, delimiter, comment)
-				r.firstRows(at + 1)
-				r.Comment = 0 // the reader of the table decides about further comments
-				most, found = score, &sheet{name: file, header: rows[at], next: r.next}
-				if at > 0 {
-					found.above = rows[at-1]
-				}
-			}
-		}
-		if found != nil {
-			return found, nil
-		}
-	}
-	return nil, noHeader(file, widest)
-}
-
 func cellCount(rows []row) (n int) {
 	for _, r := range rows {
 		n += len(r.cells)
 	}
 	return n
-}
-
-// csvReader reads the rows of a text.
-type csvReader struct {
-	*csv.Reader
-	file string
-	text []byte
-}
-
-func newCSVReader(file string, text []byte, delimiter, comment rune) *csvReader {
-	r := &csvReader{csv.NewReader(bytes.NewReader(text)), file, text}
-	r.Comma, r.Comment, r.FieldsPerRecord = delimiter, comment, -1
-	r.TrimLeadingSpace = delimiter != '\t' // the library would take the tab after an empty cell for a blank
-	return r
-}
-
-// firstRows returns up to n rows. A malformed row is empty, because a title can have any text.
-func (r *csvReader) firstRows(n int) (rows []row) {
-	for range n {
-		next, err := r.next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		rows = append(rows, next)
-	}
-	return rows
-}
-
-func (r *csvReader) next() (row, error) {
-	marked := r.Comment == 0 && bytes.HasPrefix(bytes.TrimLeft(r.text[r.InputOffset():], "\n"), []byte("#"))
-	start := r.InputOffset()
-	cells, err := r.Read()
-	positions := r.Reader
-	malformed, isMalformed := errors.AsType[*csv.ParseError](err)
-	if isMalformed && errors.Is(err, csv.ErrBareQuote) && malformed.StartLine == malformed.Line {
-		// A quote within a cell is text, as in: 19" rack. LazyQuotes on the whole file would hide a missing closing quote.
-		read := bytes.TrimSuffix(r.text[:r.InputOffset()], []byte("\n"))
-		positions = newCSVReader(r.file, read[bytes.LastIndexByte(read, '\n')+1:], r.Comma, 0).Reader
-		positions.LazyQuotes = true
-		cells, err = positions.Read()
-	}
-	switch {
-	case isMalformed && err != nil && marked && malformed.StartLine == malformed.Line:
-		return row{}, nil // a comment
-	case isMalformed && err != nil:
-		return row{}, BadFile("%s:%d:%d: this is not valid CSV: a cell that begins with a quote must end with a quote. Write a quote within the cell twice",
-			r.file, malformed.StartLine, malformed.Column)
-	case err != nil:
-		return row{}, err
-	}
-	next := row{cells: cells, marked: marked, columns: make([]int, len(cells))}
-	lines := bytes.Split(bytes.TrimSuffix(r.text[start:r.InputOffset()], []byte("\n")), []byte("\n"))
-	last := lines[len(lines)-1]
-	lastLine, _ := positions.FieldPos(len(cells) - 1)
-	for i := range cells {
-		line, column := positions.FieldPos(i)
-		next.columns[i] = column
-		if line == lastLine && r.followsBlank(last, column-1) {
-			next.indented = append(next.indented, i)
-		}
-	}
-	if next.line, _ = positions.FieldPos(0); isMalformed {
-		next.line = malformed.Line
-	}
-	return next, nil
-}
-
-// followsBlank reports whether the reader has skipped blanks before the cell without quotes at an offset of a line.
-func (r *csvReader) followsBlank(line []byte, offset int) bool {
-	if offset >= len(line) || line[offset] == '"' || !r.TrimLeadingSpace {
-		return false
-	}
-	before, _ := utf8.DecodeLastRune(line[:offset])
-	return unicode.IsSpace(before)
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/xml"
 	"fmt"
-	"io"
 	"path"
 	"slices"
 	"strings"
@@ -73,22 +72,6 @@ func (o *TableOptions) workbookSheet(file string, content []byte) (_ *sheet, err
 		return nil, BadFile("%s has nodes in the sheets '%s': choose one with --sheet", file, strings.Join(withNodes, "', '"))
 	}
 	return found, nil
-}
-
-// sheetOf returns the sheet whose header is the row with the index at.
-func sheetOf(file string, rows []row, at int) *sheet {
-	s, rest := &sheet{name: file, header: rows[at]}, rows[at+1:]
-	if at > 0 {
-		s.above = rows[at-1]
-	}
-	s.next = func() (next row, _ error) {
-		if len(rest) == 0 {
-			return row{}, io.EOF
-		}
-		next, rest = rest[0], rest[1:]
-		return next, nil
-	}
-	return s
 }
 
 // workbookRows returns the rows of a sheet up to the last row with a value. room is the number of cells that may still be read.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -66,15 +65,8 @@ func ReadTable(file string, content []byte, o TableOptions) (_ *Document, notes 
 	if t.columns, err = o.columnsOf(s); err != nil {
 		return nil, nil, err
 	}
-	for {
-		r, err := s.next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err == nil {
-			err = t.add(r, o.Group)
-		}
-		if err != nil {
+	for _, r := range s.rows {
+		if err := t.add(r, o.Group); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -167,6 +159,9 @@ func (t *tableReader) hasNoNode(r row) bool {
 
 // add adds the node in a row, if the row has one.
 func (t *tableReader) add(r row, group string) error {
+	if r.err != nil {
+		return r.err
+	}
 	mayBeNode := r.hasAddress() || len(r.cells) == len(t.columns) && r.cell(1) != ""
 	if r.blank() || t.isComment(r) && !mayBeNode {
 		return nil
