@@ -115,7 +115,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	m.server = &server.Server{
 		Config: cfg, Lifecycle: a.lifecycle, Identify: m.caller, Mesh: m.mesh, RecentLog: &a.log,
 		Authority: authority, Manager: membership.NewManager(m.mesh, authority), Reporter: reporter, Metrics: registry,
-		Preparer: preparer, Images: m.images, Trees: images.NewTrees(m.images), Redeploy: redeployments, Exporter: exports.New(m.mesh),
+		Preparer: preparer, Images: m.images, Redeploy: redeployments, Exporter: exports.New(m.mesh),
 		Power: m.power, Console: m.console, Switches: m.switches, Observer: m.events, Doctor: m.doctor, Page: m.page,
 		Explainer: why.New(why.Sources{
 			Mesh: m.mesh, Reporter: reporter, Observer: m.events, Switches: m.switches, Power: m.power, Console: m.console, Doctor: m.doctor,

@@ -21,15 +21,9 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Trees creates the trees of osimages on the local head.
-type Trees struct{ images *Images }
-
-// NewTrees returns the Trees of a head.
-func NewTrees(i *Images) Trees { return Trees{i} }
-
 // ImportImage replaces the tree of an osimage with a container image or a tar file, and packs it. The tree and the inventory
 // change only after all other steps have succeeded.
-func (t Trees) ImportImage(ctx context.Context, by inventory.Asker, name string, r api.ImportImageRequest, progress func(api.JobEvent)) error {
+func (i *Images) ImportImage(ctx context.Context, by inventory.Asker, name string, r api.ImportImageRequest, progress func(api.JobEvent)) error {
 	from, err := oci.Parse(r.Source)
 	if err == nil && from.Path != "" && !filepath.IsAbs(from.Path) {
 		err = fmt.Errorf("'%s' is a relative path: name the absolute path on the head", from.Path)
@@ -40,17 +34,17 @@ func (t Trees) ImportImage(ctx context.Context, by inventory.Asker, name string,
 	if err != nil {
 		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "%v", err)
 	}
-	if err := awaitLeader(ctx, t.images.mesh); err != nil { // the refusal at the end would waste the download
+	if err := awaitLeader(ctx, i.mesh); err != nil { // the refusal at the end would waste the download
 		return err
 	}
 	if r.Test != nil {
-		o, _ := t.images.mesh.View().OSImage(name)
-		if err := t.images.reserveTest(cmp.Or(o, &inventory.OSImage{Name: name}), *r.Test); err != nil {
+		o, _ := i.mesh.View().OSImage(name)
+		if err := i.reserveTest(cmp.Or(o, &inventory.OSImage{Name: name}), *r.Test); err != nil {
 			return err
 		}
-		defer t.images.testing.Unlock()
+		defer i.testing.Unlock()
 	}
-	j, err := startTreeJob(ctx, t.images, by, name, r.Path, progress)
+	j, err := startTreeJob(ctx, i, by, name, r.Path, progress)
 	if err != nil {
 		return err
 	}

@@ -19,12 +19,12 @@ import (
 
 // UnpackImage replaces the tree of an osimage with the files of a version. An artifact has everything of a tree except
 // sockets, so a pack of the new tree gives the same tar.
-func (t Trees) UnpackImage(ctx context.Context, by inventory.Asker, name string, r api.UnpackImageRequest, progress func(api.JobEvent)) error {
-	v, err := heldVersion(t.images, name, r.Version)
+func (i *Images) UnpackImage(ctx context.Context, by inventory.Asker, name string, r api.UnpackImageRequest, progress func(api.JobEvent)) error {
+	v, err := heldVersion(i, name, r.Version)
 	if err != nil {
 		return err
 	}
-	j, err := startTreeJob(ctx, t.images, by, name, r.Path, progress)
+	j, err := startTreeJob(ctx, i, by, name, r.Path, progress)
 	if err != nil {
 		return err
 	}

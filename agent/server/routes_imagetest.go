@@ -22,6 +22,6 @@ func testJobs(s *Server) {
 	job(s, api.RoleAdmin, "/v1/osimages/{name}/tested-import", "Import an osimage if it passes its test",
 		func(ctx context.Context, by inventory.Asker, image string, r api.ImportImageRequest, progress func(api.JobEvent)) error {
 			r.Test = cmp.Or(r.Test, &api.TestOptions{})
-			return s.Trees.ImportImage(ctx, by, image, r, progress)
+			return s.Images.ImportImage(ctx, by, image, r, progress)
 		})
 }

@@ -7,7 +7,7 @@ import (
 // treeJobs registers the jobs that create trees.
 func treeJobs(s *Server) {
 	job(s, api.RoleAdmin, "/v1/osimages/{name}/import", "Make a container image or a tar file the directory of an osimage on this head, and build it",
-		s.Trees.ImportImage)
+		s.Images.ImportImage)
 	job(s, api.RoleAdmin, "/v1/osimages/{name}/unpack", "Recreate the directory of an osimage on this head from a version",
-		s.Trees.UnpackImage)
+		s.Images.UnpackImage)
 }

@@ -58,7 +58,6 @@ type Server struct {
 	Redeploy  *redeploy.Steps
 	Reporter  *status.Reporter
 	Switches  *switches.Switches
-	Trees     images.Trees
 	// Prepare completes a command with the facts of this machine: its addresses, name, directories, kernels and users. Tests
 	// replace it to invent a machine.
 	Prepare func(context.Context, inventory.Command) (inventory.Command, error)
