@@ -117,3 +117,18 @@ func TestCrossSiteRequestsAreRefused(t *testing.T) {
 		}
 	}
 }
+
+// A caller without a certificate must not be able to fill the memory of a head.
+func TestAdmissionIsReadOnlyUpToItsLimit(t *testing.T) {
+	h := newEmptyHead(t)
+	h.role = api.RoleNobody
+	body := strings.NewReader(strings.Repeat(" ", 4<<20))
+	r := httptest.NewRequest("POST", api.PathAdmissions, body)
+	r.Header.Set("Content-Type", "application/json")
+	r.ContentLength = -1
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, r)
+	if read := body.Size() - int64(body.Len()); w.Code != http.StatusRequestEntityTooLarge || read > 128<<10 {
+		t.Errorf("the head has read %d bytes, and answers %d: %s", read, w.Code, w.Body)
+	}
+}

@@ -12,10 +12,11 @@ import (
 // limitRequest limits the JSON in the body of a request. role is the role of the caller.
 func limitRequest(r *http.Request, role api.Role) {
 	isJSON := r.URL.Path != api.PathRestore && !strings.HasPrefix(r.URL.Path, api.PathUploads)
-	if !isJSON || role == api.RoleHead && strings.HasPrefix(r.URL.Path, api.PathCommands) { // the sending head has already checked a command
-		return
+	isChecked := role == api.RoleHead && strings.HasPrefix(r.URL.Path, api.PathCommands) // by the sending head
+	hasSmallLimit := r.URL.Path == api.PathAdmissions                                    // anybody can send this request: see operation
+	if isJSON && !isChecked && !hasSmallLimit {
+		r.Body = &limitedBody{ReadCloser: r.Body, path: r.URL.Path}
 	}
-	r.Body = &limitedBody{ReadCloser: r.Body, path: r.URL.Path}
 }
 
 // limitedBody reads and checks the whole body when a handler first asks for it, so a refused caller costs no memory.
