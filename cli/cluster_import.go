@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/netip"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -38,16 +37,9 @@ With --dry-run, the command only prints the report and the expected changes.`,
 				}
 				return inventory.Errorf(inventory.KindInvalid, "cluster", "general", "%v", err)
 			}
-			heads, err := s.Heads(ctx)
+			own, err := addressesOfHeads(ctx, s) // not available for imported objects
 			if err != nil {
 				return err
-			}
-			var own []netip.Addr // not available for imported objects
-			for _, h := range heads {
-				own = append(own, h.Address)
-				for _, p := range h.Addresses {
-					own = append(own, p.Addr())
-				}
 			}
 			d, report := luna12.Convert(db, own...)
 			if _, err := fmt.Fprint(s.stdout(), report.String()); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -53,12 +54,7 @@ func (r *core) mustHandOver() bool {
 		return false
 	}
 	servers, _ := r.Servers() // raft has stopped after an error
-	for _, s := range servers {
-		if s.Voter && s.Name != r.name {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(servers, func(s Server) bool { return s.Voter && s.Name != r.name })
 }
 
 // resign makes one attempt to hand over leadership.

@@ -75,9 +75,7 @@ func ParseCmdline(line string) (Boot, error) {
 	if b.Node == "" {
 		return Boot{}, errors.New("kernel command line: luna.node is missing")
 	}
-	if b.Hostname == "" {
-		b.Hostname = b.Node
-	}
+	b.Hostname = cmp.Or(b.Hostname, b.Node)
 	b.Console = "/dev/" + path.Base(cmp.Or(b.Console, "console")) // "ttyS1" is valid, too
 	var err error
 	if b.Heads, err = parseHeads(args["luna.heads"], args["luna.url"]); err != nil {

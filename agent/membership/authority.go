@@ -47,10 +47,7 @@ func (a *Authority) Invite(ctx context.Context, by inventory.Asker, r api.Invite
 	if err != nil {
 		return api.InviteReply{}, err
 	}
-	t, err := pki.NewToken(pki.Fingerprint(ca.Cert))
-	if err != nil {
-		return api.InviteReply{}, err
-	}
+	t := pki.NewToken(pki.Fingerprint(ca.Cert))
 	now := time.Now().UTC()
 	i := inventory.Invite{ID: t.ID, Hash: t.Hash(), Created: now, Expires: now.Add(life)}
 	return api.InviteReply{Token: t.String(), Expires: i.Expires}, a.mesh.Do(ctx, by, inventory.CreateInvite{Invite: i})

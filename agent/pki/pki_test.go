@@ -48,10 +48,7 @@ func signed(t *testing.T, a *Authority, name string, role Role) *x509.Certificat
 
 func TestToken(t *testing.T) {
 	a := authority(t)
-	tok, err := NewToken(Fingerprint(a.Cert))
-	if err != nil {
-		t.Fatal(err)
-	}
+	tok := NewToken(Fingerprint(a.Cert))
 	got, err := ParseToken(" " + tok.String() + "\n")
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"strings"
 )
 
@@ -21,12 +20,10 @@ type Token struct {
 const tokenPrefix = "luna1"
 
 // NewToken returns a new token for the cluster whose authority has the fingerprint.
-func NewToken(fingerprint []byte) (Token, error) {
+func NewToken(fingerprint []byte) Token {
 	b := make([]byte, 40)
-	if _, err := rand.Read(b); err != nil {
-		return Token{}, fmt.Errorf("make a token: %w", err)
-	}
-	return Token{ID: hex.EncodeToString(b[:8]), Secret: b[8:], Fingerprint: fingerprint}, nil
+	_, _ = rand.Read(b) // never fails
+	return Token{ID: hex.EncodeToString(b[:8]), Secret: b[8:], Fingerprint: fingerprint}
 }
 
 // String returns the token as one word of letters, digits, '.', '-' and '_'.

@@ -1,6 +1,7 @@
 package power
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -147,9 +148,7 @@ func (g *guard) saveOwn(ctx context.Context) {
 func (g *guard) Trust(fingerprint string) error {
 	g.presented = fingerprint
 	state := g.update(g.node.ID, func(s *inventory.RedfishState) {
-		if s.Certificate == "" {
-			s.Certificate = fingerprint
-		}
+		s.Certificate = cmp.Or(s.Certificate, fingerprint)
 	})
 	if state.Certificate != fingerprint {
 		return fmt.Errorf("the BMC has another certificate than at the first contact, so Luna has not sent the password. "+

@@ -1,6 +1,7 @@
 package switches
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,10 +91,7 @@ func (s *Switches) Run(ctx context.Context) error {
 
 // poll reads a switch until ctx ends.
 func (s *Switches) poll(ctx context.Context, p *poll) {
-	port := s.mesh.Config.SNMPPort
-	if port == 0 {
-		port = snmpPort
-	}
+	port := cmp.Or(s.mesh.Config.SNMPPort, snmpPort)
 	subject := "switch " + p.Name
 	defer s.mesh.Warnings.Set(subject, nil)
 	interval, wake := time.Duration(0), p.wake

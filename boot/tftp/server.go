@@ -6,6 +6,7 @@
 package tftp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,12 +70,8 @@ type Server struct {
 
 // New opens the socket.
 func New(c Config) (*Server, error) {
-	if c.Timeout == 0 {
-		c.Timeout = time.Second
-	}
-	if c.Retries == 0 {
-		c.Retries = 10
-	}
+	c.Timeout = cmp.Or(c.Timeout, time.Second)
+	c.Retries = cmp.Or(c.Retries, 10)
 	conn, err := listen(c.Addr)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil, fmt.Errorf("listen for TFTP on %s: another TFTP server runs there, stop it: %w", c.Addr, err)

@@ -2,6 +2,7 @@ package oci
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -164,9 +165,7 @@ func (t *transports) of(host string) (*http.Transport, error) {
 	if known, ok := t.byHost[host]; ok {
 		return known, nil
 	}
-	if t.first == "" {
-		t.first = host
-	}
+	t.first = cmp.Or(t.first, host)
 	config, err := t.access.tlsConfig(t.first, host)
 	if err != nil {
 		return nil, err

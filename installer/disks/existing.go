@@ -1,6 +1,7 @@
 package disks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,8 +96,6 @@ func (v *volume) open(ctx context.Context, root string) error {
 		return err
 	}
 	v.uuids = []string{s.UUID}
-	if v.FileSystem == "" {
-		v.FileSystem = s.Type
-	}
+	v.FileSystem = cmp.Or(v.FileSystem, s.Type)
 	return v.mount(ctx, root, "")
 }
