@@ -39,6 +39,7 @@ func numericConstants(t *testing.T) map[string]int {
 
 // TestLimits compares docs/reference/limits.md with the constants, and verifies that a document can contain the largest inventory.
 func TestLimits(t *testing.T) {
+	t.Chdir(root)
 	page, err := os.ReadFile("docs/reference/limits.md")
 	if err != nil {
 		t.Fatal(err)
@@ -94,6 +95,7 @@ var mayCut = map[string]string{
 }
 
 func TestNoInputIsCut(t *testing.T) {
+	t.Chdir(root)
 	for _, s := range sources(t) {
 		if strings.HasPrefix(s.path, "test/") || mayCut[s.path] != "" {
 			continue

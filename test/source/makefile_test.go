@@ -12,6 +12,7 @@ import (
 // TestMainJob verifies the names by which the Makefile selects the tests of the main job. Each suite leaves these names out, so
 // a test with such a name in another package would never run.
 func TestMainJob(t *testing.T) {
+	t.Chdir(root)
 	makefile, err := os.ReadFile("Makefile")
 	if err != nil {
 		t.Fatal(err)
@@ -33,6 +34,7 @@ func TestMainJob(t *testing.T) {
 
 // TestSoakParts verifies that the tests in test/soak-parts.txt exist. A renamed test would make the last part of its package too long.
 func TestSoakParts(t *testing.T) {
+	t.Chdir(root)
 	parts, err := os.ReadFile("test/soak-parts.txt")
 	if err != nil {
 		t.Fatal(err)

@@ -71,6 +71,7 @@ func anchors(text string) (all []string) {
 
 // TestLinks verifies that each relative link in a Markdown file leads to a file, and each anchor to a heading.
 func TestLinks(t *testing.T) {
+	t.Chdir(root)
 	files := markdownFiles(t)
 	for file, text := range files {
 		for _, link := range links(text) {
@@ -91,6 +92,7 @@ func TestLinks(t *testing.T) {
 // TestPicturesAreShownAndGenerated verifies that the pages show exactly the pictures in docs, and that test/browser makes each of them
 // from real heads.
 func TestPicturesAreShownAndGenerated(t *testing.T) {
+	t.Chdir(root)
 	const generator = "test/browser/pictures_test.go"
 	source, err := os.ReadFile(generator)
 	if err != nil {
@@ -144,6 +146,7 @@ func storedPictures(t *testing.T) (paths []string) {
 
 // TestIndexListsAllPages verifies that the list of pages is complete.
 func TestIndexListsAllPages(t *testing.T) {
+	t.Chdir(root)
 	files := markdownFiles(t)
 	listed := append(links(files["docs/index.md"]), "index.md")
 	for file := range files {
@@ -155,6 +158,7 @@ func TestIndexListsAllPages(t *testing.T) {
 
 // TestPagesWithExamplesHaveTests verifies that a test which compares output names each page that shows some.
 func TestPagesWithExamplesHaveTests(t *testing.T) {
+	t.Chdir(root)
 	files, _ := filepath.Glob("test/*/*_test.go") // the pattern is valid
 	var tests strings.Builder
 	for _, file := range files {
@@ -176,6 +180,7 @@ func TestPagesWithExamplesHaveTests(t *testing.T) {
 
 // TestPrintedPagesExist verifies the pages that the source names.
 func TestPrintedPagesExist(t *testing.T) {
+	t.Chdir(root)
 	pages := markdownFiles(t)
 	address := regexp.MustCompile(`docs/[\w./-]+\.md`)
 	for _, s := range sources(t) {
@@ -196,6 +201,7 @@ var upgradePages = []string{"upgrade.md", "support.md", "DESIGN.md"}
 
 // TestPagesNameNoCommits verifies that the README and the other pages speak of versions and capabilities.
 func TestPagesNameNoCommits(t *testing.T) {
+	t.Chdir(root)
 	noProse := regexp.MustCompile(linkTarget.String() + `|luna [\d.]+\+\w+`) // links, and the build in the output of luna status
 	hash := regexp.MustCompile(`\b[0-9a-f]{7}\b`)
 	for file, text := range markdownFiles(t) {

@@ -65,13 +65,8 @@ var fences = map[string][]string{
 
 var badName = regexp.MustCompile(`(^|/)(util|utils|common|helper|helpers|misc)(/|$|\.go$)`)
 
-// TestMain runs the tests in the root directory of the repository.
-func TestMain(m *testing.M) {
-	if err := os.Chdir("../.."); err != nil {
-		panic(err)
-	}
-	m.Run()
-}
+// root is the directory in which the tests of this package work.
+const root = "../.."
 
 // source is a Go file that is not a test.
 type source struct {
@@ -127,6 +122,7 @@ func layerOf(pkg string) int {
 }
 
 func TestImports(t *testing.T) {
+	t.Chdir(root)
 	for _, s := range sources(t) {
 		if layerOf(s.pkg) < 0 {
 			t.Errorf("%s: the folder is in no layer", s.path)
@@ -148,6 +144,7 @@ func TestImports(t *testing.T) {
 
 // Every node downloads the installer at every boot, and the plan tells it all that it needs.
 func TestInstallerHasNoInventory(t *testing.T) {
+	t.Chdir(root)
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "./cmd/luna-install").Output()
 	if err != nil || slices.Contains(strings.Fields(string(out)), module+"inventory") {
 		t.Errorf("luna-install must not depend on package inventory (%v)", err)
@@ -155,6 +152,7 @@ func TestInstallerHasNoInventory(t *testing.T) {
 }
 
 func TestPackageComments(t *testing.T) {
+	t.Chdir(root)
 	docs := map[string]int{}
 	for _, s := range sources(t) {
 		if s.file.Doc != nil {
@@ -171,6 +169,7 @@ func TestPackageComments(t *testing.T) {
 }
 
 func TestFileNames(t *testing.T) {
+	t.Chdir(root)
 	for _, s := range sources(t) {
 		if badName.MatchString(s.path) {
 			t.Errorf("%s: use a name that describes the purpose", s.path)

@@ -14,6 +14,7 @@ import (
 )
 
 func TestVersionOfCollection(t *testing.T) {
+	t.Chdir(root)
 	galaxy, err := os.ReadFile("ansible/galaxy.yml")
 	if err != nil || !strings.Contains(string(galaxy), "\nversion: "+buildversion.Number()+"\n") {
 		t.Errorf("ansible/galaxy.yml lacks the version %s: run make generate (%v)", buildversion.Number(), err)
@@ -25,6 +26,7 @@ var migrationMessages = []string{"agent/agent.go", "agent/membership/join.go", "
 
 // TestTextsNameNoCommits checks the strings of the programs, and the Ansible plugins.
 func TestTextsNameNoCommits(t *testing.T) {
+	t.Chdir(root)
 	hash := regexp.MustCompile(`\b[0-9a-f]{7}\b`)
 	check := func(path, text string) {
 		for _, word := range hash.FindAllString(text, -1) {

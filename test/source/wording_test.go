@@ -36,6 +36,7 @@ var fixedTexts = []string{
 }
 
 func TestMessagesUseTheUsualTerms(t *testing.T) {
+	t.Chdir(root)
 	patterns := map[*regexp.Regexp]string{}
 	for phrase, better := range avoided {
 		patterns[regexp.MustCompile(phrase)] = better
