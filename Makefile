@@ -15,7 +15,7 @@ export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 LESS_GC := GOGC=400
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build build-native install install-client install-head packages release generate check test test-steps test-changed race lint pictures bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-kernel bench-cluster bench-root bench-swarm demo vagrant-test rocky-test distributions soak soak-jobs clean
+.PHONY: help deps build build-native install install-client install-head packages release generate check test test-steps test-changed race lint pictures bench bench-limits bench-scale bench-import bench-imagetest bench-rebuild bench-sync bench-redfish bench-boot bench-kernel bench-cluster bench-root bench-swarm demo vagrant-test rocky-test distributions soak soak-jobs clean
 
 # The targets that install Debian packages say (root). On other systems, they run in a container.
 # CONTAINER=podman or CONTAINER=docker asks for the container on any system, and for any target.
@@ -279,8 +279,8 @@ bench-import: deps build ## compare the import of a container image of 5 GB with
 bench-imagetest: deps build ## compare luna osimage test with a boot of the same image in the lab (root)
 	$(TEST) -run '^$$' -bench ImageTest -benchtime 3x -v ./test
 
-bench-repack: deps build ## compare the first pack and packs after small changes with cpio and pigz (root)
-	$(TEST) -run '^$$' -bench Repack -benchtime 3x -v ./test
+bench-rebuild: deps build ## compare the first pack and packs after small changes with cpio and pigz (root)
+	$(TEST) -run '^$$' -bench Rebuild -benchtime 3x -v ./test
 
 bench-sync: deps build ## compare luna node sync with Ansible on 50 sshd processes, and first and further syncs with rsync (root)
 	$(TEST) -run '^$$' -bench Sync -benchtime 1x ./test/sync

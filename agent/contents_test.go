@@ -21,20 +21,20 @@ import (
 
 // contentsSite has a tree on the first head, whose first version has no package manager.
 type contentsSite struct {
-	packSite
+	buildSite
 	administrator
 }
 
 func newContentsSite(t *testing.T) contentsSite {
 	imagetest.NeedRoot(t, "dpkg-query")
-	s := newPackSite(t)
+	s := newBuildSite(t)
 	return contentsSite{s, s.on(0)}
 }
 
 // setPackages writes the database of dpkg from pairs such as "openssl=3.0.1".
 func (s contentsSite) setPackages(packages ...string) {
 	if !fileExists(filepath.Join(s.tree, "bin/dpkg-query")) {
-		imagetest.AddProgram(s.packSite.T, s.tree, "dpkg-query")
+		imagetest.AddProgram(s.buildSite.T, s.tree, "dpkg-query")
 	}
 	status := ""
 	for _, p := range packages {
@@ -51,7 +51,7 @@ func fileExists(path string) bool {
 
 // build returns the new version.
 func (s contentsSite) build(options string, texts ...string) *inventory.ImageVersion {
-	s.luna(packCompute+options, texts...)
+	s.luna(buildCompute+options, texts...)
 	return s.bootVersion()
 }
 
@@ -137,11 +137,11 @@ func TestContentsOnEveryHead(t *testing.T) {
 func TestRebuildsKeepContents(t *testing.T) {
 	t.Parallel()
 	s := newContentsSite(t)
-	if out := s.luna(packCompute); strings.Contains(out, "packages") {
+	if out := s.luna(buildCompute); strings.Contains(out, "packages") {
 		t.Errorf("the build of a tree without a package manager prints:\n%s", out)
 	}
-	s.refused(packCompute+" --comment a\x1b[2J", "control character")
-	s.refused(packCompute+" --comment "+strings.Repeat("ü", 201), "at most 200")
+	s.refused(buildCompute+" --comment a\x1b[2J", "control character")
+	s.refused(buildCompute+" --comment "+strings.Repeat("ü", 201), "at most 200")
 
 	s.setPackages("openssl=3.0.1")
 	s.write("var/lib/dpkg/status", "damaged")
@@ -176,7 +176,7 @@ func TestImportRecordsPackages(t *testing.T) {
 	dir := t.TempDir()
 	h := agenttest.Start(t, "h1")
 	agenttest.Init(t, h)
-	s := contentsSite{packSite{T: t, tree: dir + "/tree"}, administrator{t, h}}
+	s := contentsSite{buildSite{T: t, tree: dir + "/tree"}, administrator{t, h}}
 	s.write("boot/vmlinuz-6.1", "kernel")
 	s.write("lib/modules/6.1/modules.dep", "kernel/drivers/net/usb/r8152.ko:\n")
 	s.write("lib/modules/6.1/kernel/drivers/net/usb/r8152.ko", imagetest.KernelModule(t))

@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/test/agenttest"
 )
 
-// TestOSImageSync: the command waits for the newest version that is not withdrawn, and not for a witness.
+// TestOSImageSync: the command waits for the newest version that is not rolled back, and not for a witness.
 func TestOSImageSync(t *testing.T) {
 	t.Parallel()
 	s := newVersionSite(t)

@@ -221,7 +221,7 @@ func TestLostArtifacts(t *testing.T) {
 }
 
 // TestTheLastCopyIsLost: a damaged last copy is kept but not served, and a warning names the remedy until the
-// next pack.
+// next build.
 func TestTheLastCopyIsLost(t *testing.T) {
 	t.Parallel()
 	h := agenttest.Start(t, "only")
@@ -254,8 +254,8 @@ func TestTheLastCopyIsLost(t *testing.T) {
 	if _, err := os.Stat(kept); err != nil {
 		t.Error(err)
 	}
-	noError(t, os.WriteFile(file(h, sum), p.content[sum], 0o600)) // as packing again would
-	h.Stop(t)                                                     // which forgets that it was damaged, as packing does
+	noError(t, os.WriteFile(file(h, sum), p.content[sum], 0o600)) // as building again would
+	h.Stop(t)                                                     // which forgets that it was damaged, as building does
 	h.Run(t)
 	p.heldBy(t, h, h)
 	agenttest.Eventually(t, 10*time.Second, "the warning is gone", func() bool { return warning() == "" })

@@ -211,19 +211,19 @@ func ofFormat1(t *testing.T, backup []byte) []byte {
 	if inv.Format() != 1 {
 		t.Fatalf("it is of format %d", inv.Format())
 	}
-	var packed bytes.Buffer
-	w, err := zstd.NewWriter(&packed)
+	var built bytes.Buffer
+	w, err := zstd.NewWriter(&built)
 	noError(t, err)
 	_, err = w.Write(snapshot)
 	noError(t, err)
 	noError(t, w.Close())
 	header := map[string]any{}
 	noError(t, json.Unmarshal(line, &header))
-	sum := sha256.Sum256(packed.Bytes())
+	sum := sha256.Sum256(built.Bytes())
 	header["sha256"] = hex.EncodeToString(sum[:])
 	line, err = json.Marshal(header)
 	noError(t, err)
-	return append(append(line, '\n'), packed.Bytes()...)
+	return append(append(line, '\n'), built.Bytes()...)
 }
 
 // TestFormerStateIsNotUsed: a head without an identity, but with an old Raft log, joins a second cluster

@@ -25,7 +25,7 @@ func (s versionSite) proves(group, version string) {
 	inv := s.head.View()
 	g, _ := inv.Group(group)
 	p := inv.Proof(version)
-	p.Trials = []inventory.Trial{{Returned: true}}
+	p.Trials = []inventory.Trial{{BackAndHealthy: true}}
 	s.head.Do(s.T, inventory.RecordRollout{Proofs: []inventory.Proof{p}, Promotions: []inventory.GroupVersion{{Group: g.ID, Version: version}}})
 }
 
@@ -54,7 +54,7 @@ func TestStaging(t *testing.T) {
 	s.luna("osimage set compute kernopts=quiet")
 	setting := s.lastEntry()
 
-	draft := s.pack("compute", "a")
+	draft := s.build("compute", "a")
 	s.boots(firstVersion, "n2", "n3")
 	s.luna("cluster status", "luna node redeploy tries version "+draft+", unless you add --promoted")
 	s.luna("osimage versions compute", "draft", "promoted for group compute,gpu")
@@ -98,7 +98,7 @@ func TestStaging(t *testing.T) {
 	s.boots(draft, "n2")
 	s.boots(firstVersion, "n3")
 	s.luna("osimage set compute staged=no")
-	untried := s.pack("compute", "b")
+	untried := s.build("compute", "b")
 	s.luna("osimage set compute staged=yes", "version "+untried+" of osimage 'compute' counts as promoted, although")
 	s.boots(untried, "n2", "n3")
 }
@@ -107,12 +107,12 @@ func TestStagedWayBack(t *testing.T) {
 	t.Parallel()
 	s := newVersionSite(t)
 	s.luna("osimage set compute staged=yes")
-	s.pack("compute", "1")
-	second := s.pack("compute", "2")
+	s.build("compute", "1")
+	second := s.build("compute", "2")
 	s.proves("compute", second)
 	var drafts []string
 	for _, digit := range []string{"3", "4", "5", "6"} {
-		drafts = append(drafts, s.pack("compute", digit))
+		drafts = append(drafts, s.build("compute", digit))
 	}
 	s.keeps(append(drafts[1:], firstVersion, second)...)
 
@@ -140,11 +140,11 @@ func TestWayBackWithoutStaging(t *testing.T) {
 	t.Parallel()
 	s := newVersionSite(t)
 	s.proves("compute", firstVersion)
-	s.pack("compute", "1")
-	proven := s.pack("compute", "2")
+	s.build("compute", "1")
+	proven := s.build("compute", "2")
 	s.proves("compute", proven)
 	s.luna("osimage rollback compute --dry-run", "boot version "+firstVersion)
-	newest := []string{s.pack("compute", "3"), s.pack("compute", "4"), s.pack("compute", "5")}
+	newest := []string{s.build("compute", "3"), s.build("compute", "4"), s.build("compute", "5")}
 	s.keeps(append(newest, firstVersion, proven)...)
 
 	s.fails("n1", newest[2])

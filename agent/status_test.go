@@ -133,7 +133,7 @@ func TestStatusListsArmedNodes(t *testing.T) {
 		inventory.ReinstallNodes{Nodes: []string{"n1", "n2"}, Erase: "/data"}, inventory.ReinstallNodes{Nodes: []string{"n1"}, Cancel: true})
 	s, err := h.Client.Status(t.Context())
 	noError(t, err)
-	if len(s.Armed) != 1 || strings.Join(s.Armed[0].Nodes, " ") != "n2" || !strings.HasSuffix(s.Armed[0].Erases, "the node's own preserved /data") {
-		t.Errorf("armed nodes: %+v", s.Armed)
+	if len(s.PendingWipes) != 1 || strings.Join(s.PendingWipes[0].Nodes, " ") != "n2" || !strings.HasSuffix(s.PendingWipes[0].Erases, "the node's own preserved /data") {
+		t.Errorf("armed nodes: %+v", s.PendingWipes)
 	}
 }

@@ -26,7 +26,7 @@ func TestPlainUndoStopsAtABuild(t *testing.T) {
 	s := newVersionSite(t)
 	s.luna("node set n2 comment=kept")
 	for _, digit := range []string{"a", "b", "c", "d"} {
-		s.pack("compute", digit)
+		s.build("compute", digit)
 	}
 	s.luna("log -n 1", "record holder")
 	s.refused("undo", "that Luna has made itself", "publish-version", "luna osimage rollback compute")
@@ -54,7 +54,7 @@ func TestPlainUndoRevertsThePromotionOfARollout(t *testing.T) {
 	s := newVersionSite(t)
 	s.runs("n1", firstVersion)
 	s.luna("osimage set compute staged=yes")
-	draft := s.pack("compute", "a")
+	draft := s.build("compute", "a")
 	aim := inventory.Aim{Drafts: true}
 	all, err := s.head.Client.DeploymentsFor(t.Context(), "n1", false, aim)
 	noError(t, err)

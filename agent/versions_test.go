@@ -92,8 +92,8 @@ func newVersionSite(t *testing.T) versionSite {
 	return s
 }
 
-// pack publishes a version whose ID repeats a digit, and waits until both heads hold the version.
-func (s versionSite) pack(osimage, digit string) string {
+// build publishes a version whose ID repeats a digit, and waits until both heads hold the version.
+func (s versionSite) build(osimage, digit string) string {
 	s.Helper()
 	p := s.first
 	p.ID, p.Created = strings.Repeat(digit, 16), time.Now().UTC()
@@ -138,8 +138,8 @@ func (s versionSite) boots(version string, nodes ...string) {
 			if text := s.fetch(h, node, "plan"); json.Unmarshal([]byte(text), &plan) != nil || plan.ImageVersion != version {
 				s.Fatalf("%s: the plan of %s does not install %s: %s", h.Name, node, version, text)
 			}
-			if n, err := h.Node(s.Context(), node); err != nil || n.WantedVersion != version {
-				s.Fatalf("%s: %s wants %s, not %s: %v", h.Name, node, n.WantedVersion, version, err)
+			if n, err := h.Node(s.Context(), node); err != nil || n.TargetVersion != version {
+				s.Fatalf("%s: %s wants %s, not %s: %v", h.Name, node, n.TargetVersion, version, err)
 			}
 		}
 	}
@@ -171,7 +171,7 @@ func TestRollback(t *testing.T) {
 	s.refused("osimage rollback nosuch", "does not exist")
 	s.refused("osimage set compute withdrawn="+firstVersion, "all versions of osimage 'compute'")
 	s.refused("osimage set compute withdrawn=broken", "is not a version ID")
-	broken := s.pack("compute", "b")
+	broken := s.build("compute", "b")
 	s.refused("undo", "luna osimage rollback compute")
 	s.luna("osimage rollback compute --dry-run", "withdrawn", broken)
 	s.boots(broken, "n1")
@@ -191,11 +191,11 @@ func TestRollback(t *testing.T) {
 	s.boots(broken, "n1", "n2")
 	s.luna("node set n3 version=")
 	s.luna("osimage rollback compute")
-	s.pack("compute", "b") // the tree is unchanged
+	s.build("compute", "b") // the tree is unchanged
 	s.boots(firstVersion, "n1")
 
-	for _, digit := range []string{"c", "d", "e", "f"} { // withdrawn versions do not displace the good one
-		s.boots(s.pack("compute", digit), "n1")
+	for _, digit := range []string{"c", "d", "e", "f"} { // rolled-back versions do not displace the good one
+		s.boots(s.build("compute", digit), "n1")
 		s.luna("osimage rollback compute")
 		s.boots(firstVersion, "n1")
 	}
@@ -204,7 +204,7 @@ func TestRollback(t *testing.T) {
 	s.luna("osimage rollback compute --to ffff", "nothing was changed")
 	s.refused("osimage rollback compute --to 9999", "has no version '9999'")
 	s.refused("osimage rollback compute --to 01", "too short")
-	s.pack("compute", "a")
+	s.build("compute", "a")
 	s.luna("osimage rollback compute --to 0123", "aaaaaaaaaaaaaaaa is rolled back", "ffffffffffffffff is rolled back")
 	s.boots(firstVersion, "n1")
 }
@@ -212,7 +212,7 @@ func TestRollback(t *testing.T) {
 func TestPins(t *testing.T) {
 	t.Parallel()
 	s := newVersionSite(t)
-	second := s.pack("compute", "2")
+	second := s.build("compute", "2")
 	s.luna("group set compute version=0123")
 	s.luna("node set n2 version=" + second)
 	s.boots(firstVersion, "n1")
@@ -220,10 +220,10 @@ func TestPins(t *testing.T) {
 	s.luna("node show n1 --origin", "| version | "+firstVersion+" | group compute |")
 	s.luna("node show n2 --origin", "| version | "+second+" | node |")
 
-	running := s.pack("compute", "3")
+	running := s.build("compute", "3")
 	s.runs("n3", running)
 	for _, digit := range []string{"4", "5", "6", "7"} {
-		s.pack("compute", digit)
+		s.build("compute", digit)
 	}
 	s.keeps(firstVersion, second, running, "5555555555555555", "6666666666666666", "7777777777777777")
 	for id, want := range map[string]string{firstVersion: "pinned by group compute", second: "pinned by node n2", running: "runs on n3"} {
@@ -233,7 +233,7 @@ func TestPins(t *testing.T) {
 	}
 
 	s.head.Do(t, inventory.Apply{Document: kit.Document(`{"osimages": {"login": {"path": "/login"}}}`)})
-	login := s.pack("login", "a")
+	login := s.build("login", "a")
 	s.luna("group add login -o login -N cluster")
 	s.refused("node set n1 version=9999999999999999", "has no such version")
 	s.refused("node add n4 -g compute version=9999", "has no such version")
@@ -260,7 +260,7 @@ func TestPins(t *testing.T) {
 	s.boots(login, "n2")
 	s.luna("group set compute version=")
 	s.runs("n3", "7777777777777777")
-	s.pack("compute", "8")
+	s.build("compute", "8")
 	s.keeps("6666666666666666", "7777777777777777", "8888888888888888", login)
 }
 

@@ -386,23 +386,23 @@ func (c *Client) Forward(ctx context.Context, command []byte) (Applied, error) {
 	return fetch[Applied](ctx, c, "POST", PathCommands, json.RawMessage(command))
 }
 
-// Kernels lists the kernels in the tree of an osimage on the head behind the client.
+// Kernels lists the kernels in the image directory of an osimage on the head behind the client.
 func (c *Client) Kernels(ctx context.Context, image string) ([]string, error) {
 	return fetch[[]string](ctx, c, "GET", p("/v1/osimages/%s/kernels", image), nil)
 }
 
-// Pack packs an osimage on the head behind the client, and returns the ID of the new version.
-func (c *Client) Pack(ctx context.Context, image string, r PackRequest, progress func(JobEvent)) (version string, err error) {
+// Build builds an osimage on the head behind the client, and returns the ID of the new version.
+func (c *Client) Build(ctx context.Context, image string, r BuildRequest, progress func(JobEvent)) (version string, err error) {
 	return c.job(ctx, jobPath(image, "pack", r.Test), r, progress)
 }
 
-// Clone copies an osimage and its tree on the head behind the client.
+// Clone copies an osimage and its image directory on the head behind the client.
 func (c *Client) Clone(ctx context.Context, image string, r CloneRequest, progress func(JobEvent)) error {
 	_, err := c.job(ctx, p("/v1/osimages/%s/clone", image), r, progress)
 	return err
 }
 
-// Grab copies the file systems of a running host into the tree of an osimage on the head behind the client.
+// Grab copies the file systems of a running host into the image directory of an osimage on the head behind the client.
 func (c *Client) Grab(ctx context.Context, image string, r GrabRequest, progress func(JobEvent)) error {
 	_, err := c.job(ctx, p("/v1/osimages/%s/grab", image), r, progress)
 	return err

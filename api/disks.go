@@ -7,11 +7,11 @@ import (
 
 // Reinstall has the options of a reinstallation.
 type Reinstall struct {
-	Wipe      bool   `json:"wipe,omitempty" doc:"the next installation may erase data that Luna did not write for the node, and may choose among disks that match; needs the role admin"`
-	EraseKept bool   `json:"erase_kept,omitempty" doc:"the next installation erases the preserved file systems; needs the role admin"`
-	Cancel    bool   `json:"cancel,omitempty" doc:"cancel an earlier request"`
-	Erase     string `json:"erase,omitempty" doc:"mount points of single preserved file systems that the next installation erases, with commas between them; needs the role admin"`
-	Adopt     bool   `json:"adopt,omitempty" doc:"the next installation treats the partitions that Luna has created for another node or cluster as its own; needs the role admin"`
+	Wipe           bool   `json:"wipe,omitempty" doc:"the next installation may erase data that Luna did not write for the node, and may choose among disks that match; needs the role admin"`
+	ErasePreserved bool   `json:"erase_kept,omitempty" doc:"the next installation erases the preserved file systems; needs the role admin"`
+	Cancel         bool   `json:"cancel,omitempty" doc:"cancel an earlier request"`
+	Erase          string `json:"erase,omitempty" doc:"mount points of single preserved file systems that the next installation erases, with commas between them; needs the role admin"`
+	Adopt          bool   `json:"adopt,omitempty" doc:"the next installation treats the partitions that Luna has created for another node or cluster as its own; needs the role admin"`
 
 	EraseOthers bool `json:"erase_others,omitempty" doc:"with wipe: the next installation also erases the preserved file systems of other nodes and clusters, but not those of the node; needs the role admin"`
 }
@@ -19,13 +19,13 @@ type Reinstall struct {
 // Adoption is the body of a request for an adoption, which has no options.
 type Adoption struct{}
 
-// NodeDisks is the state of the declared disks of a node.
+// NodeDisks is the state of the disk layout of a node.
 type NodeDisks struct {
-	State     string `json:"state" enum:"installed,install,reinstall,scratch" doc:"installed: the node boots from its disk; install: the heads know no finished installation on this machine; reinstall: an administrator has requested an installation; scratch: the root is in memory"`
-	Wipe      bool   `json:"wipe,omitempty" doc:"the next installation may erase data that Luna did not write for the node"`
-	EraseKept bool   `json:"erase_kept,omitempty" doc:"the next installation erases the preserved file systems"`
-	Erase     string `json:"erase,omitempty" doc:"mount points of single preserved file systems that the next installation erases, with commas between them"`
-	Adopt     bool   `json:"adopt,omitempty" doc:"the next boot adopts the partitions that Luna has created for another node or cluster"`
+	State          string `json:"state" enum:"installed,install,reinstall,scratch" doc:"installed: the node boots from its disk; install: the heads know no finished installation on this machine; reinstall: an administrator has requested an installation; scratch: the root is in memory"`
+	Wipe           bool   `json:"wipe,omitempty" doc:"the next installation may erase data that Luna did not write for the node"`
+	ErasePreserved bool   `json:"erase_kept,omitempty" doc:"the next installation erases the preserved file systems"`
+	Erase          string `json:"erase,omitempty" doc:"mount points of single preserved file systems that the next installation erases, with commas between them"`
+	Adopt          bool   `json:"adopt,omitempty" doc:"the next boot adopts the partitions that Luna has created for another node or cluster"`
 
 	EraseOthers bool `json:"erase_others,omitempty" doc:"the next installation erases the preserved file systems of other nodes and clusters"`
 }
@@ -49,7 +49,7 @@ func (c *Client) AdoptDisks(ctx context.Context, nodes string) (Written, error) 
 	return fetch[Written](ctx, c, "POST", "/v1/nodes/"+url.PathEscape(nodes)+"/adopt", Adoption{})
 }
 
-// Reinstall lets nodes install their declared disks at their next boot. nodes is a selection.
+// Reinstall lets nodes install their disk layout at their next boot. nodes is a selection.
 func (c *Client) Reinstall(ctx context.Context, nodes string, r Reinstall) (Written, error) {
 	return fetch[Written](ctx, c, "POST", "/v1/nodes/"+url.PathEscape(nodes)+"/reinstall", r)
 }

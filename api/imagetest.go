@@ -67,7 +67,7 @@ const (
 	TestFailed  = "failed"
 )
 
-// jobPath returns the route of a pack or an import.
+// jobPath returns the route of a build or an import.
 func jobPath(image, verb string, test *TestOptions) string {
 	if test != nil {
 		verb = "tested-" + verb

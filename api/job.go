@@ -5,10 +5,10 @@ import (
 	"github.com/clustervision/luna/node/filesync"
 )
 
-// PackRequest selects the parts of an osimage to pack. The zero value packs all parts. The new version reuses the
+// BuildRequest selects the parts of an osimage to build. The zero value builds all parts. The new version reuses the
 // omitted part of the newest version.
-type PackRequest struct {
-	Tree     bool `json:"tree,omitempty" doc:"build only the root file system"`
+type BuildRequest struct {
+	ImageDir bool `json:"tree,omitempty" doc:"build only the root file system"`
 	Boot     bool `json:"boot,omitempty" doc:"build only the kernel and the initrd"`
 	CopyBoot bool `json:"copy_boot,omitempty" doc:"copy the initrd from the image directory instead of building an initrd"`
 	Force    bool `json:"force,omitempty" doc:"also build from an image directory that lacks the changes of another head"`

@@ -38,7 +38,7 @@ type Network struct {
 	RangeEnd   string `json:"dhcp_range_end" doc:"last address of the first DHCP range; empty without a range"`
 }
 
-// OSImage is an osimage with its packed versions, newest first.
+// OSImage is an osimage with its built versions, newest first.
 type OSImage struct {
 	Name string `json:"name"`
 	inventory.OSImageSettings
@@ -51,7 +51,7 @@ type OSImage struct {
 	Tests []inventory.TestResult `json:"tests,omitempty" doc:"last results of luna osimage test, the newest first"`
 }
 
-// Version is a packed version of an osimage.
+// Version is a built version of an osimage.
 type Version struct {
 	ID           string    `json:"id"`
 	Created      time.Time `json:"created"`
@@ -68,7 +68,7 @@ type Version struct {
 	Running      string    `json:"running,omitempty" doc:"hostlist of the nodes of the osimage that install or run the version"`
 	Outdated     string    `json:"outdated,omitempty" doc:"hostlist of the running nodes whose target version is a different one"`
 	Serial       uint64    `json:"serial,omitempty" doc:"sequence number of the build; missing for a version of an earlier release"`
-	PackedBy     string    `json:"packed_by,omitempty" doc:"head that has built the version; missing for a version of an earlier release"`
+	BuiltBy      string    `json:"packed_by,omitempty" doc:"head that has built the version; missing for a version of an earlier release"`
 	Result       string    `json:"result,omitempty" enum:"proven,failed" doc:"proven: a canary came back healthy with the version; failed: the version is the probable cause of a failure, in all groups or in some"`
 	FailedOn     string    `json:"failed_on,omitempty" doc:"hostlist of the nodes whose failures count against the version"`
 	LastGood     bool      `json:"last_good,omitempty" doc:"nodes boot this version in place of a newer one that has failed, so the heads keep it"`
@@ -90,7 +90,7 @@ const (
 	VersionReplicating = "replicating"
 	VersionReady       = "ready"
 	VersionBoots       = "boots"
-	VersionWithdrawn   = "withdrawn"
+	VersionRolledBack  = "withdrawn"
 )
 
 // Credential is the access of a person or a program to the API.
@@ -162,7 +162,7 @@ type Node struct {
 	OSImage        string     `json:"osimage"`
 	OSImageVersion string     `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version; empty if it is unknown"`
 	Restored       bool       `json:"restored,omitempty" doc:"the node has not been installed since the restore of a backup. osimage_version is from the backup, and the node may run another version"`
-	WantedVersion  string     `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage, which is the promoted version of the group if the osimage is staged; empty if the node cannot boot a version"`
+	TargetVersion  string     `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage, which is the promoted version of the group if the osimage is staged; empty if the node cannot boot a version"`
 	Settings       string     `json:"settings,omitempty" enum:"current,sync,restart,reinstall,unknown,unchecked" doc:"what brings the settings of the running system up to date. current: nothing; sync: luna node sync; restart: luna node redeploy --settings; reinstall: luna node reinstall; unknown: the heads have no record of the boot; unchecked: no restart, and the templates were too slow for a comparison of the files. Missing if the node runs no system of Luna"`
 	Status         *Status    `json:"status"`
 	Disks          *NodeDisks `json:"disks,omitempty" doc:"only if the group has root=disk or a disk layout"`
@@ -188,7 +188,7 @@ const (
 	SettingsUnchecked = string(outdated.Unchecked)
 )
 
-// IsOutdated reports whether a node is known to lack its wanted version or a setting.
+// IsOutdated reports whether a node is known to lack its target version or a setting.
 func IsOutdated(s state.NodeState) bool {
 	return s.Outdated || slices.Contains([]string{SettingsSync, SettingsRestart, SettingsReinstall}, s.Settings)
 }

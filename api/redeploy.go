@@ -14,10 +14,10 @@ import (
 	"github.com/clustervision/luna/rollout/canary"
 )
 
-// Deployment has the present and the wanted version of a node, and the ways to restart the node.
+// Deployment has the present and the target version of a node, and the ways to restart the node.
 type Deployment struct {
 	State      state.NodeState  `json:"state"`
-	Wanted     string           `json:"wanted,omitempty" doc:"image version for a redeployment of the node"`
+	Target     string           `json:"wanted,omitempty" doc:"image version for a redeployment of the node"`
 	Refusal    string           `json:"refusal,omitempty" doc:"reason why the node cannot boot its osimage"`
 	Rollback   string           `json:"rollback,omitempty" doc:"command that replaces the target version with an earlier version"`
 	LocalBoot  bool             `json:"localboot,omitempty" doc:"the node boots from its own disk"`

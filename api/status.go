@@ -59,24 +59,24 @@ type Disk struct {
 
 // ClusterStatus is the status of the whole cluster, as seen from a head.
 type ClusterStatus struct {
-	Cluster  string            `json:"cluster" doc:"UUID of the cluster"`
-	Asked    string            `json:"asked" doc:"name of the answering head"`
-	Leader   string            `json:"leader" doc:"name of the leader; empty if there is no leader"`
-	Format   int               `json:"format" doc:"version of the Raft log format in use"`
-	Voters   int               `json:"voters" doc:"number of heads with a vote"`
-	Alive    int               `json:"alive" doc:"number of voters alive"`
-	Quorum   int               `json:"quorum" doc:"number of live voters required for changes"`
-	Heads    []Head            `json:"heads"`
-	Duties   []DutyStatus      `json:"duties"`
-	Images   []ImageStatus     `json:"images"`
-	Nodes    NodeCounts        `json:"nodes"`
-	Waiting  int               `json:"waiting" doc:"number of released addresses not yet available for reuse, because at least one head does not know of the release yet"`
-	Warnings []string          `json:"warnings" doc:"problems of heads, services, images and networks, one text for each; the problem of a head begins with the name of the head"`
-	Findings []finding.Warning `json:"findings,omitempty" doc:"the warnings with their codes, once for all heads that report the same problem"`
-	Advice   []string          `json:"advice" doc:"recommended settings; without an effect on the exit status of luna status --check"`
-	Problems []NodeProblem     `json:"node_problems" doc:"nodes with problems; nodes with the same problem share an entry"`
-	Service  []string          `json:"service" doc:"nodes in service mode: they start a shell instead of an installation"`
-	Armed    []ArmedNodes      `json:"armed,omitempty" doc:"nodes whose next boot erases a finished installation, a preserved file system or foreign data"`
+	Cluster      string            `json:"cluster" doc:"UUID of the cluster"`
+	Asked        string            `json:"asked" doc:"name of the answering head"`
+	Leader       string            `json:"leader" doc:"name of the leader; empty if there is no leader"`
+	Format       int               `json:"format" doc:"version of the Raft log format in use"`
+	Voters       int               `json:"voters" doc:"number of heads with a vote"`
+	Alive        int               `json:"alive" doc:"number of voters alive"`
+	Quorum       int               `json:"quorum" doc:"number of live voters required for changes"`
+	Heads        []Head            `json:"heads"`
+	Duties       []DutyStatus      `json:"duties"`
+	Images       []ImageStatus     `json:"images"`
+	Nodes        NodeCounts        `json:"nodes"`
+	Waiting      int               `json:"waiting" doc:"number of released addresses not yet available for reuse, because at least one head does not know of the release yet"`
+	Warnings     []string          `json:"warnings" doc:"problems of heads, services, images and networks, one text for each; the problem of a head begins with the name of the head"`
+	Findings     []finding.Warning `json:"findings,omitempty" doc:"the warnings with their codes, once for all heads that report the same problem"`
+	Advice       []string          `json:"advice" doc:"recommended settings; without an effect on the exit status of luna status --check"`
+	Problems     []NodeProblem     `json:"node_problems" doc:"nodes with problems; nodes with the same problem share an entry"`
+	Service      []string          `json:"service" doc:"nodes in service mode: they start a shell instead of an installation"`
+	PendingWipes []ArmedNodes      `json:"armed,omitempty" doc:"nodes whose next boot erases a finished installation, a preserved file system or foreign data"`
 
 	Settings []SettingsStatus `json:"settings,omitempty" doc:"nodes that are not known to have their present settings"`
 

@@ -43,10 +43,10 @@ func (c *Client) WebLink(ctx context.Context) (WebLink, error) {
 	return fetch[WebLink](ctx, c, "POST", "/v1/web-links", nil)
 }
 
-// GroupProgress counts the nodes of a group on their way to the wanted version. A node is in at most one counter besides Nodes.
+// GroupProgress counts the nodes of a group on their way to the target version. A node is in at most one counter besides Nodes.
 type GroupProgress struct {
 	Group    string   `json:"group"`
-	Wanted   []string `json:"wanted" doc:"target image versions; several if nodes are pinned"`
+	Target   []string `json:"wanted" doc:"target image versions; several if nodes are pinned"`
 	Nodes    int      `json:"nodes" doc:"all nodes of the group"`
 	Current  int      `json:"current" doc:"nodes that have booted their target version, and are not known to lack a setting"`
 	Booting  int      `json:"booting" doc:"nodes that boot, or start their system"`

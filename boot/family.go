@@ -6,11 +6,11 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// AllServers is the multicast group of the DHCPv6 servers and relays on a wire (RFC 8415 §7.1). It also replaces the broadcast
+// AllServers is the multicast group of the DHCPv6 servers and relays on a segment (RFC 8415 §7.1). It also replaces the broadcast
 // address in the request for the first script.
 var AllServers = netip.MustParseAddr("ff02::1:2")
 
-// PrefersIPv4 reports whether the machine is a node that the heads can boot over IPv4. DHCPv6 on its wire then changes nothing for iPXE.
+// PrefersIPv4 reports whether the machine is a node that the heads can boot over IPv4. DHCPv6 on its segment then changes nothing for iPXE.
 func PrefersIPv4(inv *inventory.Inventory, mac inventory.MAC) bool {
 	n, ok := inv.NodeByMAC(mac)
 	return ok && servedIPv4(inv, n).IsValid()

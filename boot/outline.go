@@ -35,7 +35,7 @@ func OutlineOf(inv *inventory.Inventory, n *inventory.Node) Outline {
 	o := Outline{in: installation{s, n, image, anyVersion(image)}}
 	o.Plan = o.in.plan()
 	if o.Plan.Disks != nil {
-		o.Plan.Disks = &plan.Disks{Sets: o.Plan.Disks.Sets} // the other fields describe orders and earlier installations
+		o.Plan.Disks = &plan.Disks{Sets: o.Plan.Disks.Sets} // the other fields describe requests and earlier installations
 	}
 	if b, ok := inv.BMCSetupByID(g.BMCSetup); ok && o.Plan.BMC != nil {
 		o.Plan.BMC.Password = b.Password // a derived password changes with each rotation

@@ -14,7 +14,7 @@ import (
 // installed.
 //
 // running is the image version whose kernel the node runs. Kernel and image must match, so the node gets the same
-// version even if the wanted version has changed, unless only the wanted version can install the node. "" selects the wanted version.
+// version even if the target version has changed, unless only the target version can install the node. "" selects the target version.
 func (s Site) Plan(n *inventory.Node, running string) (plan.Plan, error) {
 	in, err := s.installation(n, running)
 	if err == nil {

@@ -253,7 +253,7 @@ func (s Site) version(n *inventory.Node) (*inventory.OSImage, *inventory.ImageVe
 	if why := inventory.Unreachable(s.Inventory, g); why != "" {
 		return refused("group", g.Name, "%s", why)
 	}
-	version, err := s.Inventory.WantedVersion(g, n)
+	version, err := s.Inventory.TargetVersion(g, n)
 	image, _ := s.Inventory.OSImageByID(g.OSImage) // exists if a version does
 	return image, version, err
 }

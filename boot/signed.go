@@ -89,7 +89,7 @@ func (c chain) isSigned() bool { return c.ipxe || len(c.versions) > 0 }
 // chainOf returns the signed loaders for a node, or for an unknown machine if n is nil.
 //
 // DHCP does not tell whether Secure Boot is on, and signed loaders also run without Secure Boot. So an unknown machine gets
-// signed loaders as soon as a group uses them. A node whose osimage is not packed yet gets any GRUB, which prints the reason.
+// signed loaders as soon as a group uses them. A node whose osimage is not built yet gets any GRUB, which prints the reason.
 func chainOf(inv *inventory.Inventory, loaders Loaders, n *inventory.Node, arch string) (c chain) {
 	add := func(versions ...*inventory.ImageVersion) {
 		for _, v := range versions {
@@ -103,7 +103,7 @@ func chainOf(inv *inventory.Inventory, loaders Loaders, n *inventory.Node, arch 
 		if !ok || g.Chain() != inventory.ChainGRUB {
 			return chain{ipxe: ok && g.Chain() == inventory.ChainIPXE && loaders.HasSigned(arch)}
 		}
-		if v, err := inv.WantedVersion(g, n); err != nil {
+		if v, err := inv.TargetVersion(g, n); err != nil {
 			add(inv.SortedVersions(g.OSImage)...)
 			add(slices.Collect(inv.Versions())...)
 		} else if add(v); c.isSigned() {
@@ -118,7 +118,7 @@ func chainOf(inv *inventory.Inventory, loaders Loaders, n *inventory.Node, arch 
 				return chain{ipxe: true}
 			}
 		case inventory.ChainGRUB:
-			if v, err := inv.WantedVersion(g, nil); err == nil {
+			if v, err := inv.TargetVersion(g, nil); err == nil {
 				add(v)
 			}
 			add(inv.SortedVersions(g.OSImage)...)

@@ -166,14 +166,14 @@ func TestGRUBScripts(t *testing.T) {
 	add := func(title, script string, mac inventory.MAC) {
 		fmt.Fprintf(&all, "==== %s %q\n%s", title, s.reports, strings.ReplaceAll(script, ticketOf(mac), "TICKET"))
 	}
-	const notPacked = "52:54:00:00:00:04"
+	const notBuilt = "52:54:00:00:00:04"
 	add("Debian", s.get("grub/grub.cfg", fromNode1), macOne)
 	add("first", s.get(dirOf(macOne)+"grub.cfg-01-52-54-00-00-00-01", fromNode1), macOne)
 	add("boot", s.bootScript(macOne, "&failed=kernel-"+versionB), macOne)
 	add("refused kernel", s.bootScript(macOne, "&failed=kernel-"+versionA), macOne)
 	add("refused initrd", s.bootScript(macOne, "&failed=initrd-"+versionA), macOne)
 	add("local", s.bootScript(macTwo, ""), macTwo)
-	add("not built", s.get(dirOf(notPacked)+"grubx64.efi", fromNode1)+"\n"+s.bootScript(notPacked, ""), notPacked)
+	add("not built", s.get(dirOf(notBuilt)+"grubx64.efi", fromNode1)+"\n"+s.bootScript(notBuilt, ""), notBuilt)
 	add("unknown", s.bootScript(macNew, ""), macNew)
 	add("name of another machine", s.bootScript(macNew, "&node=node001"), macNew)
 	add("hostile name", s.bootScript(macNew, "&node=%27%0Areboot"), macNew)

@@ -37,7 +37,7 @@ func hash(digit string) string { return strings.Repeat(digit, 64) }
 func ptr[T any](v T) *T { return new(v) }
 
 // fixture returns a cluster of three heads with two networks. node001 has a static address, node002 boots from its
-// disk, node003 has no MAC address, the image of node004 is not packed, the image of node005 is on too few heads, and
+// disk, node003 has no MAC address, the image of node004 is not built, the image of node005 is on too few heads, and
 // node006 has only an IPv6 address.
 func fixture() *inventory.Inventory {
 	tx := inventory.Empty().Begin()

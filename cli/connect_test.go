@@ -363,8 +363,8 @@ func TestOneWarningForADeadHead(t *testing.T) {
 	}
 }
 
-// TestInterruptedPackKeepsTheVersion interrupts a pack after it has said why it waits.
-func TestInterruptedPackKeepsTheVersion(t *testing.T) {
+// TestInterruptedBuildKeepsTheVersion interrupts a build after it has said why it waits.
+func TestInterruptedBuildKeepsTheVersion(t *testing.T) {
 	h := newTestHead(t)
 	const full = "image version 0123456789abcdef: fetch root: no space left on device"
 	h.warnings = []string{"its clock is ahead", full}

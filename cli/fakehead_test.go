@@ -33,7 +33,7 @@ type testHead struct {
 	asked    int                 // number of calls of heads
 	token    string              // the token of join
 	after    []inventory.Command // each call of heads applies the next command
-	failing  *inventory.Error    // the error of pack
+	failing  *inventory.Error    // the error of build
 	behind   uint64              // replication lag of h2; each call of heads reduces the lag
 	dead     bool                // h2 failed
 	silent   bool                // heads does not answer
@@ -332,7 +332,7 @@ func (h *testHead) zones(*http.Request) (api.Exported, error) {
 	return e, nil
 }
 
-func (h *testHead) pack(image string, r api.PackRequest, progress func(api.JobEvent)) error {
+func (h *testHead) build(image string, r api.BuildRequest, progress func(api.JobEvent)) error {
 	if _, ok := h.View().OSImage(image); !ok {
 		return inventory.NotFound("osimage", image)
 	}
@@ -341,7 +341,7 @@ func (h *testHead) pack(image string, r api.PackRequest, progress func(api.JobEv
 		progress(api.JobEvent{Phase: "tree", Done: 40 << 20, Total: 40 << 20})
 	}
 	switch {
-	case r.Tree:
+	case r.ImageDir:
 	case r.CopyBoot:
 		progress(api.JobEvent{Phase: "initrd", Message: "that of the tree"})
 	default:

@@ -77,7 +77,7 @@ func (h *testHead) inventHeads(mux *http.ServeMux) {
 
 func (h *testHead) inventImages(mux *http.ServeMux) {
 	inventAnswer(mux, "GET /v1/osimages/{name}/kernels", h.kernels)
-	inventJob(mux, "POST /v1/osimages/{name}/pack", h.pack)
+	inventJob(mux, "POST /v1/osimages/{name}/pack", h.build)
 	inventJob(mux, "POST /v1/osimages/{name}/clone", h.clone)
 	inventJob(mux, "POST /v1/osimages/{name}/grab", h.grab)
 }

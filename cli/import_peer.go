@@ -122,10 +122,10 @@ func tellNextSteps(ctx context.Context, s *session, r migrate.Result) error {
 		if title != "" {
 			s.note("%s", title)
 		}
-		if title = ""; i.Tree != "" {
-			i.Tree = "    # the image directory is probably in " + i.Tree
+		if title = ""; i.ImageDir != "" {
+			i.ImageDir = "    # the image directory is probably in " + i.ImageDir
 		}
-		s.note("  luna osimage import %s SOURCE%s", i.Name, i.Tree)
+		s.note("  luna osimage import %s SOURCE%s", i.Name, i.ImageDir)
 	}
 	if len(r.WithoutDHCP) > 0 {
 		s.note("\nThe heads do not answer DHCP for these nodes. Stop the old DHCP server, and then run:")

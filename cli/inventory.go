@@ -102,11 +102,11 @@ func ansibleList(ctx context.Context, s *session) (ansibleInventory, error) {
 			hostvars[n.Name]["bmc_ip"] = ip
 		}
 	}
-	trees := &ansibleGroup{Hosts: []string{}, Vars: map[string]any{"ansible_connection": "lchroot"}}
-	all[ansibleImages] = trees
+	imageDirs := &ansibleGroup{Hosts: []string{}, Vars: map[string]any{"ansible_connection": "lchroot"}}
+	all[ansibleImages] = imageDirs
 	for _, o := range images {
 		host := o.Name + "." + ansibleImages
-		trees.Hosts = append(trees.Hosts, host)
+		imageDirs.Hosts = append(imageDirs.Hosts, host)
 		hostvars[host] = map[string]any{"ansible_host": o.Name}
 	}
 	return all, nil

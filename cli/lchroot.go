@@ -75,22 +75,22 @@ The exit status is the status of the command, or:
 	return c
 }
 
-// doubtOfTree returns why the local tree may lack changes of the newest version, or "".
-func doubtOfTree(img api.OSImage) string {
+// doubtOfImageDir returns why the local image directory may lack changes of the newest version, or "".
+func doubtOfImageDir(img api.OSImage) string {
 	origin := origin.Origin(source.ReadOrigin(img.Path))
 	for _, v := range img.Versions {
-		if v.State == api.VersionWithdrawn {
+		if v.State == api.VersionRolledBack {
 			continue
 		}
 		if v.Serial == 0 && len(origin) == 0 { // an earlier release has recorded nothing
 			return ""
 		}
-		return origin.Doubt(img.Name, &inventory.ImageVersion{ID: v.ID, Serial: v.Serial, PackedBy: v.PackedBy})
+		return origin.Doubt(img.Name, &inventory.ImageVersion{ID: v.ID, Serial: v.Serial, BuiltBy: v.BuiltBy})
 	}
 	return ""
 }
 
-// kernelOfBuild returns the kernel that a build would take from the local tree. "ANY" is Luna 1.2's word for the newest one.
+// kernelOfBuild returns the kernel that a build would take from the local image directory. "ANY" is Luna 1.2's word for the newest one.
 func kernelOfBuild(img api.OSImage) string {
 	kernels, err := initrd.Kernels(img.Path)
 	if followsNewest := img.KernVer == "" || img.KernVer == "ANY"; followsNewest && err == nil {
@@ -99,7 +99,7 @@ func kernelOfBuild(img api.OSImage) string {
 	return img.KernVer
 }
 
-// enter runs a command in an osimage's tree.
+// enter runs a command in an osimage's image directory.
 func enter(ctx context.Context, s *session, name string, command []string) error {
 	img, err := s.OSImage(ctx, name)
 	switch {
@@ -120,15 +120,15 @@ func enter(ctx context.Context, s *session, name string, command []string) error
 		heading = s.stdout() // as in Luna 1.2
 	}
 	fmt.Fprintf(heading, "IMAGE PATH: %s\n", img.Path)
-	if doubt := doubtOfTree(img); doubt != "" {
+	if doubt := doubtOfImageDir(img); doubt != "" {
 		s.warn("%s. Get its changes before you work here: luna osimage unpack %s", doubt, name)
 	}
 	if s.DryRun {
 		return nil
 	}
-	// Ctrl-C is handled by the command in the tree, which may continue.
+	// Ctrl-C is handled by the command in the image directory, which may continue.
 	code, err := sandbox.Chroot(context.WithoutCancel(ctx), sandbox.ChrootSpec{
-		Tree: img.Path, Name: img.Name, KernelVersion: kernelOfBuild(img), Command: command,
+		ImageDir: img.Path, Name: img.Name, KernelVersion: kernelOfBuild(img), Command: command,
 		Stdin: s.cmd.InOrStdin(), Stdout: s.stdout(), Stderr: s.cmd.ErrOrStderr(),
 		User: os.Getenv("SUDO_USER"),
 		Warn: func(m string) { s.warn("%s", m) },

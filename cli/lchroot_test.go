@@ -14,7 +14,7 @@ import (
 	"github.com/clustervision/luna/test/imagetest"
 )
 
-// startChrootHead starts a head with an osimage whose tree contains a shell and uname.
+// startChrootHead starts a head with an osimage whose image directory contains a shell and uname.
 func startChrootHead(t *testing.T) (tree string) {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -45,7 +45,7 @@ func startChrootHead(t *testing.T) (tree string) {
 	return tree
 }
 
-// copyProgram copies a program of the test machine into a tree, with the libraries.
+// copyProgram copies a program of the test machine into an image directory, with the libraries.
 func copyProgram(t *testing.T, tree, program string) {
 	t.Helper()
 	libraries, err := exec.CommandContext(t.Context(), "ldd", program).Output()

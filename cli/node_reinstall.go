@@ -42,16 +42,16 @@ finished installation, the node is installed and takes over the preserved file s
 The request replaces a pending reinstallation. luna node reinstall --cancel cancels it.
 `
 
-// eraseKept is the option --erase-kept: a switch that also takes mount points.
-type eraseKept struct{ *api.Reinstall }
+// erasePreserved is the option --erase-kept: a switch that also takes mount points.
+type erasePreserved struct{ *api.Reinstall }
 
-func (eraseKept) Type() string     { return "bool" }
-func (eraseKept) IsBoolFlag() bool { return true }
-func (e eraseKept) String() string { return cmp.Or(e.Erase, strconv.FormatBool(e.EraseKept)) }
+func (erasePreserved) Type() string     { return "bool" }
+func (erasePreserved) IsBoolFlag() bool { return true }
+func (e erasePreserved) String() string { return cmp.Or(e.Erase, strconv.FormatBool(e.ErasePreserved)) }
 
-func (e eraseKept) Set(text string) error {
+func (e erasePreserved) Set(text string) error {
 	if all, err := strconv.ParseBool(text); err == nil {
-		e.EraseKept = all
+		e.ErasePreserved = all
 		return nil
 	}
 	for mount := range strings.SplitSeq(text, ",") {
@@ -93,7 +93,7 @@ func nodeReinstall(a *app) *cobra.Command {
 			if r.Cancel && r != (api.Reinstall{Cancel: true}) {
 				return usagef("argument --cancel: not allowed with --wipe, --erase-others, --erase-kept or --adopt")
 			}
-			erases := r.Wipe || r.EraseOthers || r.EraseKept || r.Erase != ""
+			erases := r.Wipe || r.EraseOthers || r.ErasePreserved || r.Erase != ""
 			mayAsk := !yes && !s.DryRun && terminal.Is(s.cmd.InOrStdin())
 			if erases && mayAsk {
 				if err := confirmExclusions(ctx, s); err != nil {
@@ -110,7 +110,7 @@ func nodeReinstall(a *app) *cobra.Command {
 	f := c.Flags()
 	f.BoolVar(&r.Wipe, "wipe", false, "permit wiping foreign data, and a choice among the disks that match")
 	f.BoolVar(&r.EraseOthers, "erase-others", false, "with --wipe: also erase the preserved file systems of other nodes; the node's own stay")
-	f.VarPF(eraseKept{&r}, "erase-kept", "", "also erase the node's own file systems with keep; --erase-kept=/a,/b erases only these").NoOptDefVal = "true"
+	f.VarPF(erasePreserved{&r}, "erase-kept", "", "also erase the node's own file systems with keep; --erase-kept=/a,/b erases only these").NoOptDefVal = "true"
 	f.BoolVar(&r.Adopt, "adopt", false, "treat the disks of a deleted node or of an earlier cluster as the node's own")
 	f.BoolVar(&r.Cancel, "cancel", false, "cancel the request; a node whose installation has begun to write is still installed")
 	f.BoolVarP(&yes, "yes", "y", false, "do not ask if NAME excludes a name that no node has")

@@ -18,7 +18,7 @@ import (
 func osimageCommand(a *app) *cobra.Command {
 	return objectCommand(a, "osimage", "Manage osimages, the operating systems of the nodes", "  luna osimage build compute",
 		osimageList(a), osimageShow(a), osimageAdd(a), osimageSet(a), asChange(osimageSet(a), fieldNames("osimage")...),
-		osimageVersions(a), osimageDiff(a), osimagePackages(a), osimageKernels(a), osimageShell(a), osimagePack(a), osimageTest(a), osimageImport(a), osimageUnpack(a),
+		osimageVersions(a), osimageDiff(a), osimagePackages(a), osimageKernels(a), osimageShell(a), osimageBuild(a), osimageTest(a), osimageImport(a), osimageUnpack(a),
 		osimageGrab(a), osimageClone(a), osimageSync(a), osimagePromote(a), osimageRollback(a))
 }
 
@@ -121,11 +121,11 @@ func osimageShell(a *app) *cobra.Command {
 	return c
 }
 
-// printKernels prints the installed kernels of the tree and the configured kernel, which may be a
+// printKernels prints the installed kernels of the image directory and the configured kernel, which may be a
 // manual build.
 func printKernels(ctx context.Context, s *session, o api.OSImage) error {
 	kernels, err := s.Kernels(ctx, o.Name)
-	if errors.Is(err, inventory.ErrInvalid) { // another head has the tree
+	if errors.Is(err, inventory.ErrInvalid) { // another head has the image directory
 		notices(s, []string{err.Error() + ": its kernels are not known here"})
 	} else if err != nil {
 		return err
@@ -159,23 +159,23 @@ Scripts and disks also need dracut. Nodes can boot the osimage after luna osimag
 		if _, given := ch.fields["path"]; !given {
 			return usagef("%s", lacksOptions(s.cmd, "--path/-p"))
 		}
-		return a.setTreePath(ch)
+		return a.setImageDirPath(ch)
 	})
 	required(c, "path")
 	return c
 }
 
-// setTreePath makes the path of a tree absolute, as explained at treePath.
-func (a *app) setTreePath(ch *fieldChanges) (err error) {
+// setImageDirPath makes the path of an image directory absolute, as explained at imageDirPath.
+func (a *app) setImageDirPath(ch *fieldChanges) (err error) {
 	if path, ok := ch.fields["path"].(string); ok {
-		ch.fields["path"], err = a.treePath(path)
+		ch.fields["path"], err = a.imageDirPath(path)
 	}
 	return err
 }
 
-// treePath returns an absolute path if the head runs on the local machine. The head refuses an
+// imageDirPath returns an absolute path if the head runs on the local machine. The head refuses an
 // empty path.
-func (a *app) treePath(path string) (string, error) {
+func (a *app) imageDirPath(path string) (string, error) {
 	if path == "" || !a.local() {
 		return path, nil
 	}
@@ -194,7 +194,7 @@ luna osimage build. Every kernel version is accepted, because kernels can be bui
   luna osimage set compute kernopts+=nomodeset
   luna osimage set compute staged=yes
   luna osimage set compute grab_exclude_list=@list`,
-	}, "osimage", "", func(_ context.Context, _ *session, ch *fieldChanges) error { return a.setTreePath(ch) })
+	}, "osimage", "", func(_ context.Context, _ *session, ch *fieldChanges) error { return a.setImageDirPath(ch) })
 }
 
 // hintUnbuilt tells people that the nodes of an osimage have nothing to boot yet. luna status has the same warning for scripts.

@@ -56,7 +56,7 @@ func osimageClone(a *app) *cobra.Command {
 Nodes can boot the copy after luna osimage build.`,
 		Example: "  luna osimage clone compute test --path /opt/luna/os/test",
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) (err error) {
-			if r.Path, err = a.treePath(r.Path); err != nil {
+			if r.Path, err = a.imageDirPath(r.Path); err != nil {
 				return err
 			}
 			p := view.NewProgress(s.cmd.ErrOrStderr(), "clone "+s.name)

@@ -43,7 +43,7 @@ import changes nothing.`,
 		Args: cobra.ExactArgs(2),
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) (err error) {
 			s.name, r.Source = s.cmd.Flags().Arg(0), s.cmd.Flags().Arg(1)
-			if r.Path, err = a.treePath(r.Path); err != nil {
+			if r.Path, err = a.imageDirPath(r.Path); err != nil {
 				return err
 			}
 			if r.Test, err = test.request(a, s); err != nil {
@@ -71,7 +71,7 @@ import changes nothing.`,
 	f.StringVar(&r.Platform, "platform", "", "platform of the image, such as linux/amd64/v2; by default that of the head")
 	f.StringVar(&r.Username, "username", "", "user of the registry; the password is read from stdin")
 	f.BoolVar(&r.Insecure, "insecure", false, "allow plain HTTP, and any certificate of the registry")
-	f.BoolVar(&r.NoPack, "no-pack", false, "do not build a version")
+	f.BoolVar(&r.NoBuild, "no-pack", false, "do not build a version")
 	f.BoolVar(&r.Force, "force", false, "also replace a directory with files that no version has")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
 	test.declareOptional(c)
@@ -143,7 +143,7 @@ the ID of the version on stdout. It does not change which version nodes boot.`,
 		Example: `  luna osimage unpack compute
   luna osimage unpack compute --version 3f2a9c1e5b7d8064 --force`,
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) (err error) {
-			if r.Path, err = a.treePath(r.Path); err != nil {
+			if r.Path, err = a.imageDirPath(r.Path); err != nil {
 				return err
 			}
 			p := view.NewProgress(s.cmd.ErrOrStderr(), "unpack "+s.name)

@@ -55,7 +55,7 @@ func explainFlag(cmd *cobra.Command, err error) error {
 	}
 	not := map[string]string{"int": "it is not a whole number", "bool": "this option takes no value", "duration": "it is not a duration: give one such as 90s, 10m or 1h"}
 	words, ok := not[wrong.GetFlag().Value.Type()]
-	_, explainsItself := wrong.GetFlag().Value.(eraseKept)
+	_, explainsItself := wrong.GetFlag().Value.(erasePreserved)
 	if !ok || explainsItself || wrong.Unwrap() == nil {
 		return err
 	}

@@ -50,8 +50,8 @@ func TestRestartNamesThePendingWipe(t *testing.T) {
 	if r := cycle(); strings.Contains(r.Effect, "erase") {
 		t.Errorf("without a request: %+v", r)
 	}
-	c.do(t, 2*time.Hour, inventory.ReinstallNodes{Nodes: []string{"node001"}, Wipe: true, EraseKept: true})
-	armed := erasure.Armed(c.View())
+	c.do(t, 2*time.Hour, inventory.ReinstallNodes{Nodes: []string{"node001"}, Wipe: true, ErasePreserved: true})
+	armed := erasure.PendingWipes(c.View())
 	if len(armed) != 1 {
 		t.Fatalf("the status lists %v", armed)
 	}

@@ -494,5 +494,5 @@ func isOutdated(n *node) *match {
 	if n.state.State != state.Up || !n.state.Outdated || n.staysLocal || n.isLocal {
 		return nil
 	}
-	return n.withGroup(because()).with("version", n.state.Version).with("wanted", n.state.Wanted)
+	return n.withGroup(because()).with("version", n.state.Version).with("wanted", n.state.Target)
 }

@@ -25,15 +25,15 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) (reverts remedies) 
 	}
 	o, effects := n.suspects(fields, m.paths)
 	var back remedies
-	if slices.Contains(fields, outdated.Pack) {
+	if slices.Contains(fields, outdated.Build) {
 		if version, before, ok := o.newVersion(n.boots); ok {
 			f.Evidence = append(f.Evidence, fmt.Sprintf("the node has booted version %s, and version %s before", version, before))
 		}
-		if !isPinned(n) && (n.isUpgrade(o) || slices.ContainsFunc(effects, isPack)) {
+		if !isPinned(n) && (n.isUpgrade(o) || slices.ContainsFunc(effects, isBuild)) {
 			back = rollback(n, o)
 		}
 	}
-	if o.others > 0 && slices.Contains(fields, outdated.Pack) {
+	if o.others > 0 && slices.Contains(fields, outdated.Build) {
 		f.Evidence = append(f.Evidence, n.othersEvidence(o, effects))
 	}
 	for i := range back {
@@ -43,7 +43,7 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) (reverts remedies) 
 	for _, c := range f.Changes[:min(len(f.Changes), maxUndos)] {
 		entry, _ := n.site.Inventory.Entry(c.ID)
 		switch {
-		case strings.HasPrefix(c.Objects[0], "version/"): // luna undo does not revert a pack
+		case strings.HasPrefix(c.Objects[0], "version/"): // luna undo does not revert a build
 			reverts = append(reverts, back...)
 			back = nil
 		case entry.UndoneBy != 0:
@@ -103,7 +103,7 @@ func (n *node) effectiveFields(fields []string) []string {
 		return slices.DeleteFunc(fields, func(f string) bool { return !slices.Contains(strings.Fields(addressFields), f) })
 	}
 	if n.image != nil && slices.Contains(fields, "version") {
-		fields = append(fields, outdated.Pack)
+		fields = append(fields, outdated.Build)
 	}
 	script := strings.TrimPrefix(n.status.Stage, "install.")
 	if slices.Contains(fields, script) && n.state.State != state.Looping {
@@ -126,7 +126,7 @@ func (n *node) byEntry(effects []outdated.Edit) (list []api.RelatedChange) {
 		object := e.Object + "/" + e.Name
 		switch e.Field {
 		case "", outdated.Files, outdated.Accounts:
-		case outdated.Pack:
+		case outdated.Build:
 			object += " of osimage/" + n.image.Name
 		case outdated.Vars:
 			c.Fields = append(c.Fields, "vars."+e.Item)

@@ -171,7 +171,7 @@ func (s *story) step(text string) {
 func (s *story) wanted() *inventory.ImageVersion {
 	n, _ := s.View().Node("node001")
 	g, _ := s.View().GroupByID(n.Group)
-	v, err := s.View().WantedVersion(g, n)
+	v, err := s.View().TargetVersion(g, n)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -202,7 +202,7 @@ func (s *story) finding(rule, nodeState string) api.Finding {
 	s.t.Helper()
 	s.facts.RefusesSSH = map[string]bool{"node001": rule == ruleNoSSH}
 	wanted := s.wanted().ID
-	return ruleFor(s.t, rule, s.explain(state.NodeState{State: nodeState, Version: s.version, Wanted: wanted, Outdated: wanted != s.version}, "node001"))
+	return ruleFor(s.t, rule, s.explain(state.NodeState{State: nodeState, Version: s.version, Target: wanted, Outdated: wanted != s.version}, "node001"))
 }
 
 // blamed returns the words of the changes in a finding, the oldest first.

@@ -355,7 +355,7 @@ func (c scene) findings(t *testing.T) []api.Finding {
 	}
 	nodeState := state.NodeState{State: c.state, Since: now.Add(-12 * time.Minute), Boots: 4, Version: "0123456789abcdef", Outdated: c.rule == "old-version"}
 	if nodeState.Outdated {
-		nodeState.Wanted = "fedcba9876543210"
+		nodeState.Target = "fedcba9876543210"
 	}
 	if nodeState.State == "" {
 		nodeState.State = state.Stalled

@@ -15,7 +15,7 @@ const (
 	adopt      = "luna node adopt {nodes}"
 )
 
-// diskRules explain an installer that does not write to its declared disks. The message of the installer names the option that helps.
+// diskRules explain an installer that does not write to its disk layout. The message of the installer names the option that helps.
 var diskRules = []rule{
 	{
 		name: "disks-without-tools", fields: diskFields + " osimage version withdrawn", node: beforeInstaller(lacksDiskTools),
@@ -146,7 +146,7 @@ func hasUsedDisk(n *node) *match {
 
 func lacksDiskTools(n *node) *match {
 	inv := n.site.Inventory
-	v, err := inv.WantedVersion(n.group, n.Node)
+	v, err := inv.TargetVersion(n.group, n.Node)
 	if err != nil {
 		return nil
 	}

@@ -34,8 +34,8 @@ func TestOtherArchitecture(t *testing.T) {
 
 func TestDisksWithoutTools(t *testing.T) {
 	c := newCluster(t)
-	packed, _ := c.View().Version("0123456789abcdef")
-	v := *packed
+	built, _ := c.View().Version("0123456789abcdef")
+	v := *built
 	v.DiskTools = []string{"mkswap"}
 	c.do(t, time.Hour, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v})
 	c.change(t, time.Hour, `{"groups": {"compute": {"root": "disk"}}}`)

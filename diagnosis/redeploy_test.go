@@ -19,8 +19,8 @@ func (s *story) record(result string) {
 	attempt := s.View().Attempt(n.ID)
 	since := cmp.Or(attempt.Failure.Since, now.Add(-s.ago))
 	attempt.Failure = inventory.Failure{}
-	trial := inventory.Trial{Settings: fmt.Sprint(s.index), Returned: result == "healthy", SSH: result == "healthy"}
-	if trial.Returned {
+	trial := inventory.Trial{Settings: fmt.Sprint(s.index), BackAndHealthy: result == "healthy", SSH: result == "healthy"}
+	if trial.BackAndHealthy {
 		attempt.Healthy = now.Add(-s.ago)
 	} else {
 		attempt.Failure = inventory.Failure{Reason: "reason of " + result, At: now.Add(-s.ago), Since: since, NoBoot: result == "no-boot"}
@@ -111,7 +111,7 @@ func TestProvenVersionIsNotSuspected(t *testing.T) {
 	s := newStory(t, "2h", "pack", "1m", "failed")
 	s.runOn("node002")
 	proof := s.View().Proof(s.version)
-	proof.Trials = []inventory.Trial{{Returned: true, SSH: true}}
+	proof.Trials = []inventory.Trial{{BackAndHealthy: true, SSH: true}}
 	s.do(t, s.ago, inventory.RecordRollout{Proofs: []inventory.Proof{proof}})
 	if f := s.finding("failed-redeployment", state.Up); strings.Contains(fmt.Sprint(f.Remedies), "rollback") {
 		t.Errorf("remedies %v", f.Remedies)

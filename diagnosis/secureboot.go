@@ -110,7 +110,7 @@ var secureBootRules = []rule{
 // signedBoot returns the chain of a node that boots from the network, and the signed files of its version. chain is "" for
 // other nodes, and for a machine with a BIOS.
 func signedBoot(n *node) (chain string, _ inventory.SignedBoot) {
-	v, err := n.site.Inventory.WantedVersion(n.group, n.Node)
+	v, err := n.site.Inventory.TargetVersion(n.group, n.Node)
 	if err != nil || n.staysLocal || strings.Contains(firmwareRequest(n).Firmware, "BIOS") {
 		return "", inventory.SignedBoot{}
 	}

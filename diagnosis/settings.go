@@ -41,7 +41,7 @@ var settingRules = []rule{
 	about(finding.NoDHCPHead, rule{node: beforeInstaller(lacksHolder)}),
 	wrongPin(finding.WrongNodePin, "node"),
 	wrongPin(finding.WrongGroupPin, "group"),
-	about(finding.AllWithdrawn, rule{fields: "group osimage version withdrawn", node: beforeInstaller(lacksAllowedVersion)}),
+	about(finding.AllRolledBack, rule{fields: "group osimage version withdrawn", node: beforeInstaller(lacksAllowedVersion)}),
 	about(finding.NotPromoted, rule{fields: "group osimage version withdrawn", node: beforeInstaller(lacksPromotion)}),
 	about(finding.ImageNotBuilt, rule{fields: "group osimage", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(false) })}),
 	{
@@ -134,22 +134,22 @@ func lacksHolder(n *node) *match {
 	return nil
 }
 
-// lacksVersion returns a match if the nodes cannot boot any version of the osimage. packed selects an osimage with a version.
-func (n *node) lacksVersion(packed bool) *match {
+// lacksVersion returns a match if the nodes cannot boot any version of the osimage. built selects an osimage with a version.
+func (n *node) lacksVersion(built bool) *match {
 	if n.image == nil || n.staysLocal || lacksPromotion(n) != nil {
 		return nil
 	}
-	if _, err := n.site.Inventory.WantedVersion(n.group, n.Node); err == nil {
+	if _, err := n.site.Inventory.TargetVersion(n.group, n.Node); err == nil {
 		return nil
 	}
 	held := 0
 	pin, hasPin := inventory.PinOf(n.group, n.Node)
 	for v := range n.site.Inventory.VersionsOf(n.image.ID) {
-		if v.ID == pin.Version || !hasPin && !n.image.IsWithdrawn(v.ID) {
+		if v.ID == pin.Version || !hasPin && !n.image.IsRolledBack(v.ID) {
 			held = max(held, len(v.Holders))
 		}
 	}
-	if packed != (held > 0) {
+	if built != (held > 0) {
 		return nil
 	}
 	return because().with("held", fmt.Sprint(held)).with("replicas", fmt.Sprint(n.site.Inventory.Replicas()))

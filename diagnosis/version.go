@@ -11,7 +11,7 @@ import (
 	"github.com/clustervision/luna/rollout/outdated"
 )
 
-// isPinned reports whether the node or its group has the field version. A pack does not change the version of such a node.
+// isPinned reports whether the node or its group has the field version. A build does not change the version of such a node.
 func isPinned(n *node) bool {
 	_, ok := inventory.PinOf(n.group, n.Node)
 	return ok
@@ -36,7 +36,7 @@ func lacksAllowedVersion(n *node) *match {
 		return nil
 	}
 	versions := n.site.Inventory.SortedVersions(n.image.ID)
-	if len(versions) == 0 || slices.ContainsFunc(versions, func(v *inventory.ImageVersion) bool { return !n.image.IsWithdrawn(v.ID) }) {
+	if len(versions) == 0 || slices.ContainsFunc(versions, func(v *inventory.ImageVersion) bool { return !n.image.IsRolledBack(v.ID) }) {
 		return nil
 	}
 	return because()
@@ -47,36 +47,36 @@ func lacksPromotion(n *node) *match {
 		return nil
 	}
 	_, hasVersion := n.site.Inventory.NewestVersion(n.image.ID)
-	if _, err := n.site.Inventory.WantedVersion(n.group, n.Node); err == nil || !hasVersion {
+	if _, err := n.site.Inventory.TargetVersion(n.group, n.Node); err == nil || !hasVersion {
 		return nil
 	}
 	return because()
 }
 
 // versionFields are the settings that have an effect only through the version of a boot.
-var versionFields = []string{outdated.Pack, "version", "withdrawn", "kernver", "dracutmodules"}
+var versionFields = []string{outdated.Build, "version", "withdrawn", "kernver", "dracutmodules"}
 
-func isPack(e outdated.Edit) bool { return e.Field == outdated.Pack }
+func isBuild(e outdated.Edit) bool { return e.Field == outdated.Build }
 
 // withoutOtherVersions removes the changes that have not led to the version of the bad boot, or that have led to a good version.
 func (n *node) withoutOtherVersions(effects []outdated.Edit, o onset) []outdated.Edit {
 	if o.worked[o.bad.Version] {
 		return slices.DeleteFunc(effects, func(e outdated.Edit) bool { return slices.Contains(versionFields, e.Field) })
 	}
-	var booted uint64 // log entry of the pack
+	var booted uint64 // log entry of the build
 	for _, e := range effects {
-		if isPack(e) && len(o.bad.Stages) > 0 && (e.Item == o.bad.Version || o.bad.Version == "" && n.mayGet(e.Item)) {
+		if isBuild(e) && len(o.bad.Stages) > 0 && (e.Item == o.bad.Version || o.bad.Version == "" && n.mayGet(e.Item)) {
 			booted = e.Entry.ID
 		}
 	}
 	return slices.DeleteFunc(effects, func(e outdated.Edit) bool {
-		if !isPack(e) {
+		if !isBuild(e) {
 			return false
 		}
 		if e.Entry.ID > booted {
 			return true
 		}
-		// Of the packs before all known boots, only the last one counts. The first version of an osimage is no change.
+		// Of the builds before all known boots, only the last one counts. The first version of an osimage is no change.
 		return n.isBeforeBoots(e.Entry.At) && (e.Entry.ID < booted || !n.hasVersionBefore(e.Item))
 	})
 }
@@ -86,7 +86,7 @@ func (n *node) mayGet(id string) bool {
 	inv := n.site.Inventory
 	v, exists := inv.Version(id)
 	isDraft := n.image.Staged && (!exists || inv.IsDraft(v, n.Group))
-	return !n.image.IsWithdrawn(id) && (!isDraft || inv.Attempt(n.ID).System.Version == id)
+	return !n.image.IsRolledBack(id) && (!isDraft || inv.Attempt(n.ID).System.Version == id)
 }
 
 func (n *node) hasVersionBefore(id string) bool {
@@ -106,8 +106,8 @@ func (o onset) newVersion(boots []inventory.Boot) (version, before string, ok bo
 	return version, before, before != "" && !o.worked[version]
 }
 
-// isUpgrade reports whether the problem has begun with a newer version of the same osimage. The log may have no such pack in the
-// period: a pack can return to an earlier ID, and the heads need time to fetch a version.
+// isUpgrade reports whether the problem has begun with a newer version of the same osimage. The log may have no such build in the
+// period: a build can return to an earlier ID, and the heads need time to fetch a version.
 func (n *node) isUpgrade(o onset) bool {
 	if o.bad.Version == "" {
 		return false
@@ -135,11 +135,11 @@ func (n *node) installing(redeploy finding.Advice) remedies {
 	return remedies{try(reinstall+"{nodes}", "let the next boot "+redeploy.Effect, reinstalls)}
 }
 
-// rollback returns the commands against a problem that has begun with a pack.
+// rollback returns the commands against a problem that has begun with a build.
 func rollback(n *node, o onset) remedies {
 	inv := n.site.Inventory
-	if n.state.Outdated { // after a rollback or a further pack
-		effect := "install version " + n.state.Wanted + ", which has replaced the version with the problem"
+	if n.state.Outdated { // after a rollback or a further build
+		effect := "install version " + n.state.Target + ", which has replaced the version with the problem"
 		if n.state.State == state.Up {
 			return n.installing(try("luna node redeploy {nodes}", effect, restarts))
 		}
@@ -162,7 +162,7 @@ func rollback(n *node, o onset) remedies {
 	// The previous version may have the problem too.
 	for _, b := range slices.Backward(n.boots) {
 		isGood := o.worked[b.Version] || o.from.IsZero() && history.Reached(b, inventory.StageUp)
-		if b.Version == "" || b.Version == r.Withdrawn[0] || !isGood || n.image.IsWithdrawn(b.Version) {
+		if b.Version == "" || b.Version == r.RolledBack[0] || !isGood || n.image.IsRolledBack(b.Version) {
 			continue
 		}
 		if good, err := inventory.RollbackOf(inv, n.image.Name, b.Version); err == nil && good.To != r.To {

@@ -16,15 +16,15 @@ import (
 func TestVersionsAndOptions(t *testing.T) {
 	const good, second, third = "0123456789abcdef", "2222222222222222", "3333333333333333"
 	for name, tc := range map[string]struct {
-		packs    []string
+		builds   []string
 		document string
 		wanted   string // of an outdated node
 		want     string
 	}{
-		"a pack":             {packs: []string{second}, want: "luna osimage rollback compute"},
-		"two packs":          {packs: []string{second, third}, want: "luna osimage rollback compute"}, // passes over the version that has not run
-		"after the rollback": {packs: []string{second}, wanted: good, want: "lpower node001 reset"},
-		"a pin":              {packs: []string{second}, document: `{"nodes": {"node001": {"version": "` + second + `"}}}`, want: "luna undo 5"},
+		"a pack":             {builds: []string{second}, want: "luna osimage rollback compute"},
+		"two packs":          {builds: []string{second, third}, want: "luna osimage rollback compute"}, // passes over the version that has not run
+		"after the rollback": {builds: []string{second}, wanted: good, want: "lpower node001 reset"},
+		"a pin":              {builds: []string{second}, document: `{"nodes": {"node001": {"version": "` + second + `"}}}`, want: "luna undo 5"},
 		"options of a node":  {document: `{"nodes": {"node001": {"kernopts": "mem=96M"}}}`, want: "luna undo 4"},
 		"options of a group": {document: `{"groups": {"compute": {"kernopts": "mem=96M"}}}`, want: "luna undo 4"},
 		"options of another": {document: `{"nodes": {"node002": {"kernopts": "mem=96M"}}}`},
@@ -34,7 +34,7 @@ func TestVersionsAndOptions(t *testing.T) {
 			c.report(t, 6*time.Hour, inventory.Status{Stage: inventory.StageRequest})
 			c.report(t, 5*time.Hour, inventory.Status{Stage: plan.StageSuccess, Version: good})
 			c.report(t, 5*time.Hour, inventory.Status{Up: true, UpSince: now.Add(-4 * time.Hour)})
-			for i, id := range tc.packs {
+			for i, id := range tc.builds {
 				ago := time.Duration(120-i) * time.Minute
 				first, _ := c.View().Version(good)
 				v := *first
@@ -46,7 +46,7 @@ func TestVersionsAndOptions(t *testing.T) {
 				c.report(t, ago, inventory.Status{Stage: inventory.StageRequest})
 				c.report(t, ago-time.Minute, inventory.Status{Stage: plan.StageSuccess, Version: version})
 			}
-			state := state.NodeState{State: state.Looping, Boots: 4, Since: now.Add(-20 * time.Minute), Version: version, Outdated: tc.wanted != "", Wanted: tc.wanted}
+			state := state.NodeState{State: state.Looping, Boots: 4, Since: now.Add(-20 * time.Minute), Version: version, Outdated: tc.wanted != "", Target: tc.wanted}
 			f := ruleFor(t, "restarts-after-installation", c.explain(state))
 			reverts := slices.DeleteFunc(f.Remedies, func(r api.Remedy) bool {
 				return !strings.Contains(r.Command, "undo") && !strings.Contains(r.Command, "rollback") && !strings.Contains(r.Command, "reset")

@@ -10,11 +10,11 @@ import (
 	"github.com/clustervision/luna/plan"
 )
 
-// This file has the rules of the orders for disks. Only ReinstallNodes begins an order. An order ends when the number in the status of
-// the node reaches the number of the order. No command lowers the number in the status.
+// This file has the rules of the reinstall requests. Only ReinstallNodes begins a reinstall request. A reinstall request ends when the number in the status of
+// the node reaches the number of the request. No command lowers the number in the status.
 
-// reinstallNodes replaces the order of each node. The new order has a higher number than the installation that may run at the
-// moment, so only a later installation fulfills the order.
+// reinstallNodes replaces the request of each node. The new request has a higher number than the installation that may run at the
+// moment, so only a later installation fulfills the request.
 func reinstallNodes(tx *inventory.Tx, c inventory.ReinstallNodes, at time.Time) error {
 	for _, name := range c.Nodes {
 		old, ok := tx.Node(name)
@@ -22,18 +22,18 @@ func reinstallNodes(tx *inventory.Tx, c inventory.ReinstallNodes, at time.Time) 
 			return inventory.NotFound("node", name)
 		}
 		n := *old
-		ended := tx.StoredStatus(n.ID).Disks.Order
-		number := max(n.Reinstall.Order, ended) + 1
-		if !predates(tx, formatFinalOrders) { // the disks may know orders that a restored backup does not have
+		ended := tx.StoredStatus(n.ID).Disks.Request
+		number := max(n.Reinstall.Request, ended) + 1
+		if !predates(tx, formatFinalRequests) { // the disks may know requests that a restored backup does not have
 			number = max(number, uint64(max(0, at.Unix())))
 		}
 		switch {
 		case !c.Cancel:
 			n.Reinstall = inventory.Reinstallation{
-				Order: number, MAC: n.MAC, Wipe: c.Wipe, EraseKept: c.EraseKept, Erase: c.Erase, Adopt: c.Adopt, KeepSystem: c.KeepSystem,
+				Request: number, MAC: n.MAC, Wipe: c.Wipe, ErasePreserved: c.ErasePreserved, Erase: c.Erase, Adopt: c.Adopt, KeepSystem: c.KeepSystem,
 				EraseOthers: c.EraseOthers,
 			}
-		case n.Reinstall.Order > ended:
+		case n.Reinstall.Request > ended:
 			n.Reinstall = inventory.Reinstallation{}
 		default:
 			continue
@@ -43,9 +43,9 @@ func reinstallNodes(tx *inventory.Tx, c inventory.ReinstallNodes, at time.Time) 
 	return nil
 }
 
-// endOrders ends the orders and permissions whose conditions a command has changed. It reads the changes of the Tx, and so works
+// endRequests ends the requests and permissions whose conditions a command has changed. It reads the changes of the Tx, and so works
 // for every command.
-func endOrders(tx *inventory.Tx, e inventory.Envelope) {
+func endRequests(tx *inventory.Tx, e inventory.Envelope) {
 	if _, ok := e.Command.(inventory.AdoptCluster); ok {
 		// The state may lack the newest changes. Disks may have the IDs of nodes that were added in those changes.
 		inventory.SkipIDs(tx, inventory.ID(max(0, e.At.UnixMilli())))
@@ -64,9 +64,9 @@ func endOrders(tx *inventory.Tx, e inventory.Envelope) {
 			continue
 		}
 		if was.Reinstall != is.Reinstall {
-			endOrder(tx, was)
+			endRequest(tx, was)
 			if isUndo {
-				endOrder(tx, is)
+				endRequest(tx, is)
 			}
 		}
 		if was.MAC != "" && was.MAC != is.MAC {
@@ -117,15 +117,15 @@ func sameRoot(tx *inventory.Tx, a, b *inventory.Group) bool {
 
 func hasDiskRoot(g *inventory.Group) bool { return g.Root != nil && *g.Root == plan.RootDisk }
 
-// changeLayout ends the permissions of a node that gets another group or layout. Another root ends the whole order, and so does
-// the loss of all declared disks.
+// changeLayout ends the permissions of a node that gets another group or layout. Another root ends the whole request, and so does
+// the loss of all disk layouts.
 func changeLayout(tx *inventory.Tx, n *inventory.Node, from, to *inventory.Group) {
 	endPermissions(tx, n)
 	hasNoDisks := !predates(tx, formatImpliedRoots) && to.Disks == nil && !hasDiskRoot(to)
 	if sameRoot(tx, from, to) && !hasNoDisks {
 		return
 	}
-	endOrder(tx, n)
+	endRequest(tx, n)
 	s := tx.StoredStatus(n.ID)
 	if hasDiskRoot(from) && (mayFinish(s) || s.Disks.ClosingRun != "") {
 		changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Unsure = !d.Bootable })
@@ -134,18 +134,18 @@ func changeLayout(tx *inventory.Tx, n *inventory.Node, from, to *inventory.Group
 
 // distrust handles a node that returns from the log or from a backup. The machine may have finished an installation since.
 func distrust(tx *inventory.Tx, n *inventory.Node) {
-	endOrder(tx, n)
+	endRequest(tx, n)
 	if g, ok := tx.GroupByID(n.Group); ok && hasDiskRoot(g) {
 		changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Unsure = !d.Bootable })
 	}
 }
 
-func endOrder(tx *inventory.Tx, n *inventory.Node) {
-	changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Order = max(d.Order, n.Reinstall.Order) })
+func endRequest(tx *inventory.Tx, n *inventory.Node) {
+	changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Request = max(d.Request, n.Reinstall.Request) })
 }
 
 func endPermissions(tx *inventory.Tx, n *inventory.Node) {
-	changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Revoked = max(d.Revoked, n.Reinstall.Order) })
+	changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Revoked = max(d.Revoked, n.Reinstall.Request) })
 }
 
 func changeDisks(tx *inventory.Tx, n *inventory.Node, change func(*inventory.DiskStatus)) {

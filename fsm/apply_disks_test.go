@@ -50,7 +50,7 @@ func TestBootsLocally(t *testing.T) {
 		g, _ := s.View().GroupByID(node().Group)
 		apply := func(document string) { s.must(t, inventory.Apply{Document: kit.Document(document)}) }
 		var run string
-		var order uint64
+		var request uint64
 		report := func(r inventory.Status) {
 			r.Time, r.Head = epoch, "h1"
 			s.must(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: r}}})
@@ -61,13 +61,13 @@ func TestBootsLocally(t *testing.T) {
 			case "boot":
 				report(inventory.Status{Stage: inventory.StageAddress})
 			case "begin":
-				run, order = run+"x", s.View().PendingReinstallation(node()).Order
+				run, request = run+"x", s.View().PendingReinstallation(node()).Request
 				report(inventory.Status{Stage: plan.StageRequest, Run: run})
 			case "write":
 				report(inventory.Status{Stage: plan.StagePartScript, Run: run})
 			case "finish", "late":
 				of := map[string]string{"finish": run, "late": run[1:]}[event]
-				report(inventory.Status{Stage: plan.StageSuccess, Run: of, Disks: inventory.DiskStatus{Order: order, MAC: node().MAC, Bootable: true}})
+				report(inventory.Status{Stage: plan.StageSuccess, Run: of, Disks: inventory.DiskStatus{Request: request, MAC: node().MAC, Bootable: true}})
 			case "reinstall", "wipe", "cancel":
 				s.must(t, inventory.ReinstallNodes{Nodes: []string{"node001"}, Wipe: event == "wipe", Cancel: event == "cancel"})
 			case "delete":

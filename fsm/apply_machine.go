@@ -37,7 +37,7 @@ func withoutBoots(tx *inventory.Tx, n *inventory.Node, s inventory.Status) inven
 	next := survive(tx, n, newMachine)
 	next.Installed = history.Installed(&s)
 	if mayFinish(s) { // the heads will refuse its result
-		next.Disks = withLostResult(tx, n, s.Disks, tx.PendingReinstallation(n).Order)
+		next.Disks = withLostResult(tx, n, s.Disks, tx.PendingReinstallation(n).Request)
 	}
 	return next
 }
@@ -51,11 +51,11 @@ func isOfEarlierMachine(tx *inventory.Tx, report inventory.Status) bool {
 // dropReport handles a report of an earlier machine. Its result proves nothing about the present machine.
 func dropReport(tx *inventory.Tx, n *inventory.Node, report inventory.Status) {
 	if report.Disks.MAC != "" && !report.Failed {
-		changeDisks(tx, n, func(d *inventory.DiskStatus) { *d = withLostResult(tx, n, *d, report.Disks.Order) })
+		changeDisks(tx, n, func(d *inventory.DiskStatus) { *d = withLostResult(tx, n, *d, report.Disks.Request) })
 	}
 }
 
-// withLostResult notes that an earlier machine may have a finished installation, and may have carried out an order.
+// withLostResult notes that an earlier machine may have a finished installation, and may have carried out a reinstall request.
 func withLostResult(tx *inventory.Tx, n *inventory.Node, d inventory.DiskStatus, order uint64) inventory.DiskStatus {
 	if g, ok := tx.GroupByID(n.Group); ok && hasDiskRoot(g) {
 		d.Unsure = !d.Bootable

@@ -66,7 +66,7 @@ func TestResultsStayWithTheirMachine(t *testing.T) {
 		inv := a.site.View()
 		n, _ := inv.Node("n1")
 		s := inv.StoredStatus(n.ID)
-		got := facts{s.Stage != "" || s.Boots != nil, inv.IsInstalled(n), inv.PendingReinstallation(n).Order > 0, s.Disks.Unsure}
+		got := facts{s.Stage != "" || s.Boots != nil, inv.IsInstalled(n), inv.PendingReinstallation(n).Request > 0, s.Disks.Unsure}
 		if got != want {
 			t.Errorf("after %q: %+v, want %+v", story, got, want)
 		}

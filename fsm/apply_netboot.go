@@ -78,12 +78,12 @@ func isLateStart(report, known *inventory.Status) bool {
 	return history.Netboot(report) != "" && known.Stage == report.Stage && report.Time.Before(known.Time)
 }
 
-// protectDisks notes that an entry may have written to the disks of a node. A pending order was given for other data, and ends.
+// protectDisks notes that an entry may have written to the disks of a node. A pending request was given for other data, and ends.
 func protectDisks(tx *inventory.Tx, n *inventory.Node, entry *inventory.Netboot) {
 	if !entry.MayWrite() {
 		return
 	}
-	endOrder(tx, n)
+	endRequest(tx, n)
 	changeDisks(tx, n, func(d *inventory.DiskStatus) {
 		d.Foreign = true
 		if entry.Installs() {

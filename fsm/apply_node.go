@@ -224,7 +224,7 @@ func changeNodeGroup(tx *inventory.Tx, n *inventory.Node, group string) error {
 func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 	for _, s := range c.Statuses {
 		n, ok := tx.Node(s.Name)
-		if s.Node != 0 && !predates(tx, formatFinalOrders) { // the name may belong to another node by now
+		if s.Node != 0 && !predates(tx, formatFinalRequests) { // the name may belong to another node by now
 			n, ok = tx.NodeByID(s.Node)
 		}
 		if !ok {

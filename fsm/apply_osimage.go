@@ -76,7 +76,7 @@ func publishVersion(tx *inventory.Tx, c inventory.PublishVersion) error {
 			return err
 		}
 		v.Serial = inventory.NextSerial(&tx.Inventory, o, v.ID)
-		v.PackedBy = head.Name
+		v.BuiltBy = head.Name
 	}
 	putVersion(tx, &v)
 	promoteFirstBuild(tx, o)

@@ -15,7 +15,7 @@ func promoteVersion(tx *inventory.Tx, c inventory.PromoteVersion) error {
 		return inventory.NotFound("osimage", c.OSImage)
 	}
 	o := *old
-	set(&o.Withdrawn, c.Withdrawn)
+	set(&o.RolledBack, c.RolledBack)
 	refuse := func(format string, args ...any) error {
 		return inventory.Errorf(inventory.KindRefused, "osimage", o.Name, format, args...)
 	}
@@ -25,15 +25,15 @@ func promoteVersion(tx *inventory.Tx, c inventory.PromoteVersion) error {
 		return refuse("osimage '%[1]s' is not staged, so nodes boot each build at once. To change that: luna osimage set %[1]s staged=yes", o.Name)
 	case !exists || v.Image != o.ID:
 		return inventory.Errorf(inventory.KindNotFound, "version", c.Version, "osimage '%[1]s' has no version '%.40[2]s': `luna osimage versions %[1]s` lists the versions", o.Name, c.Version)
-	case o.IsWithdrawn(v.ID):
+	case o.IsRolledBack(v.ID):
 		return refuse("version %[2]s is rolled back. To use it again, first run: luna osimage rollback %[1]s --to %[2]s", o.Name, v.ID)
 	case !v.Ready:
 		return refuse("version %s cannot be booted yet: %d of %d heads have fetched it", v.ID, len(v.Holders), tx.Replicas())
 	}
 	tx.Put(&o)
 	getsOther := func(group inventory.ID) bool {
-		target, _ := tx.TargetVersion(&inventory.Group{ID: group, OSImage: o.ID}, nil)
-		return target != v && !slices.Contains(c.Except, group)
+		intended, _ := tx.IntendedVersion(&inventory.Group{ID: group, OSImage: o.ID}, nil)
+		return intended != v && !slices.Contains(c.Except, group)
 	}
 	if slices.ContainsFunc(append(tx.OtherGroups(o.ID), 0), getsOther) {
 		noteVersionsThatRan(tx) // for a rollback of this promotion
@@ -97,7 +97,7 @@ func presentVersions(tx *inventory.Tx, o *inventory.OSImage) (all []inventory.Pr
 	forAll := inventory.Promotion{Version: usual.ID}
 	for _, id := range tx.OtherGroups(o.ID) {
 		unpinned := inventory.Group{ID: id, OSImage: o.ID}
-		if v, err := tx.WantedVersion(&unpinned, nil); err == nil && v.ID != usual.ID {
+		if v, err := tx.TargetVersion(&unpinned, nil); err == nil && v.ID != usual.ID {
 			all = append(all, inventory.Promotion{Version: v.ID, Except: tx.OtherGroups(o.ID, id)})
 			forAll.Except = append(forAll.Except, id)
 		}

@@ -39,7 +39,7 @@ func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
 	waysBack := waysBackOf(tx, o.ID)
 	kept := 0
 	for _, v := range older {
-		if kept < versionsKept && !o.IsWithdrawn(v.ID) {
+		if kept < versionsKept && !o.IsRolledBack(v.ID) {
 			if v.Ready || isFormat1(tx) {
 				kept++
 			}
@@ -59,7 +59,7 @@ func waysBackOf(tx *inventory.Tx, image inventory.ID) (all []*inventory.ImageVer
 	add := func(versions []*inventory.ImageVersion, group inventory.ID) {
 		count := 0
 		for _, v := range versions {
-			if count == waysBackKept || o.IsWithdrawn(v.ID) {
+			if count == waysBackKept || o.IsRolledBack(v.ID) {
 				continue
 			}
 			all = append(all, v) // a failed version may still pass, and after a restore its files may return
@@ -71,7 +71,7 @@ func waysBackOf(tx *inventory.Tx, image inventory.ID) (all []*inventory.ImageVer
 	promoted := tx.PromotedVersions(o, 0)
 	var proven, ran []*inventory.ImageVersion
 	for _, v := range tx.SortedVersions(o.ID) {
-		if hasReturned(tx.Proof(v.ID)) || slices.Contains(promoted, v) {
+		if isBackAndHealthy(tx.Proof(v.ID)) || slices.Contains(promoted, v) {
 			proven = append(proven, v)
 		} else if v.HasRun {
 			ran = append(ran, v)
@@ -87,9 +87,9 @@ func waysBackOf(tx *inventory.Tx, image inventory.ID) (all []*inventory.ImageVer
 	return all
 }
 
-// hasReturned reports whether a node has returned healthy with a version.
-func hasReturned(p inventory.Proof) bool {
-	return slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return t.Returned })
+// isBackAndHealthy reports whether a node has returned healthy with a version.
+func isBackAndHealthy(p inventory.Proof) bool {
+	return slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return t.BackAndHealthy })
 }
 
 // usesOf returns the uses that protect versions. The function reads all nodes.
@@ -128,7 +128,7 @@ func bootingGroup(tx *inventory.Tx, v *inventory.ImageVersion) string {
 		return ""
 	}
 	for g := range tx.Groups() {
-		if wanted, err := tx.WantedVersion(g, nil); err == nil && wanted.ID == v.ID {
+		if target, err := tx.TargetVersion(g, nil); err == nil && target.ID == v.ID {
 			return g.Name
 		}
 	}

@@ -107,10 +107,10 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 	return nil
 }
 
-// insteadOfUndo returns the end of a message with the command that reverts a pack, or "" for a different entry.
+// insteadOfUndo returns the end of a message with the command that reverts a build, or "" for a different entry.
 func insteadOfUndo(tx *inventory.Tx, e *inventory.Entry) string {
 	for _, change := range e.Changes {
-		if o, ok := tx.OSImageByID(history.PackedImage(change)); ok {
+		if o, ok := tx.OSImageByID(history.BuiltImage(change)); ok {
 			return ". To boot the previous version: luna osimage rollback " + o.Name
 		}
 	}

@@ -34,8 +34,8 @@ func siteWithVersions(t *testing.T) *site {
 
 const bothVersions = "aaaaaaaaaaaaaaaa bbbbbbbbbbbbbbbb"
 
-// TestUndoRestoresPackedVersions verifies the undo for every command that can delete an osimage.
-func TestUndoRestoresPackedVersions(t *testing.T) {
+// TestUndoRestoresBuiltVersions verifies the undo for every command that can delete an osimage.
+func TestUndoRestoresBuiltVersions(t *testing.T) {
 	for name, c := range map[string]inventory.Command{
 		"delete":         kit.Delete("osimage", "old"),
 		"prune":          nil, // created from the document below
@@ -71,7 +71,7 @@ func TestUndoRestoresPackedVersions(t *testing.T) {
 	}
 }
 
-func TestPackedVersionsAreForgotten(t *testing.T) {
+func TestBuiltVersionsAreForgotten(t *testing.T) {
 	for name, forget := range map[string]func(s *site){
 		"after seven days": func(s *site) { s.advanceClock(t, inventory.DeletedFor+2*inventory.MaxAdvance) },
 		"where no head holds them": func(s *site) {
@@ -102,7 +102,7 @@ func TestPackedVersionsAreForgotten(t *testing.T) {
 	}
 }
 
-// TestUndoBesideNewOSImage verifies the undo after a new osimage with the same name was packed from the same tree. The
+// TestUndoBesideNewOSImage verifies the undo after a new osimage with the same name was built from the same tree. The
 // versions of both osimages have the same ID.
 func TestUndoBesideNewOSImage(t *testing.T) {
 	s := siteWithVersions(t)

@@ -17,9 +17,9 @@ var (
 	writingStages = []string{plan.StagePartScript, plan.StageDownload, plan.StageUnpack, plan.StageSetNet, plan.StagePostScript, plan.StageSuccess}
 )
 
-// withoutIdleDisks returns the remains of a status without the facts about disks, unless the node has used declared disks.
+// withoutIdleDisks returns the remains of a status without the facts about disks, unless the node has used disk layouts.
 func withoutIdleDisks(tx *inventory.Tx, s inventory.Status) inventory.Status {
-	if predates(tx, formatFinalOrders) || s.Disks == (inventory.DiskStatus{}) {
+	if predates(tx, formatFinalRequests) || s.Disks == (inventory.DiskStatus{}) {
 		s.Disks = inventory.DiskStatus{}
 		s.Installed = ""
 	}
@@ -37,7 +37,7 @@ func forgetNode(tx *inventory.Tx, n *inventory.Node) {
 
 // disksAfter returns the state of the disks of a node after a report.
 func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.Status) inventory.DiskStatus {
-	if predates(tx, formatFinalOrders) {
+	if predates(tx, formatFinalRequests) {
 		return disksBefore9(earlier, report)
 	}
 	d := earlier.Disks
@@ -51,42 +51,42 @@ func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.S
 		d.Bootable = false
 		d.Scripted = d.Scripted || d != (inventory.DiskStatus{}) && hasRunPartscript(tx, n, report)
 	}
-	if order := tx.PendingReinstallation(n); d.Foreign && order.Wipe && hasRunPartscript(tx, n, report) {
+	if request := tx.PendingReinstallation(n); d.Foreign && request.Wipe && hasRunPartscript(tx, n, report) {
 		d.Foreign = false
-		d.Order = order.Order
+		d.Request = request.Request
 	}
 	switch {
-	case report.Run == d.ClosingRun && (hasResult || report.Failed), d.Bootable && d.ClosingOrder <= d.Order && hasResult:
+	case report.Run == d.ClosingRun && (hasResult || report.Failed), d.Bootable && d.ClosingRequest <= d.Request && hasResult:
 		d.ClosingRun = ""
-		d.ClosingOrder = 0
+		d.ClosingRequest = 0
 	case slices.Contains(closingStages, report.Stage) && !report.Failed && report.Run != "":
 		g, _ := tx.GroupByID(n.Group)
-		order := tx.PendingReinstallation(n).Order
-		if report.Run != d.ClosingRun && (order > 0 || hasDiskRoot(g)) {
+		request := tx.PendingReinstallation(n).Request
+		if report.Run != d.ClosingRun && (request > 0 || hasDiskRoot(g)) {
 			d.Unsure = d.Unsure || d.ClosingRun != "" && hasDiskRoot(g) // the earlier run stays without a result
-			d.Doubted = max(d.Doubted, d.ClosingOrder)
+			d.Doubted = max(d.Doubted, d.ClosingRequest)
 			d.ClosingRun = report.Run
-			d.ClosingOrder = order
+			d.ClosingRequest = request
 		}
 	}
 	return d
 }
 
-// hasRunPartscript reports whether a node has finished an installation without declared disks, in a group with a partscript.
+// hasRunPartscript reports whether a node has finished an installation without a disk layout, in a group with a partscript.
 func hasRunPartscript(tx *inventory.Tx, n *inventory.Node, report inventory.Status) bool {
 	g, _ := tx.GroupByID(n.Group)
 	hasFinished := report.Stage == plan.StageSuccess && !report.Failed
 	return !predates(tx, formatImpliedRoots) && hasFinished && impliedRoot(g) == plan.RootScript
 }
 
-// afterResult returns the state after an installer has finished with declared disks. Each result ends its order. Only the result of
+// afterResult returns the state after an installer has finished with a disk layout. Each result ends its request. Only the result of
 // the present run proves that the disks boot, because a head without a leader delivers old reports late.
 func afterResult(n *inventory.Node, earlier, report inventory.Status) inventory.DiskStatus {
 	d := earlier.Disks
 	result := report.Disks
 	switch {
-	case !result.Bootable: // scratch replaces a system only with an order
-		isReplaced := result.Order > d.Order && result.Order == n.Reinstall.Order && n.Reinstall.Replaces()
+	case !result.Bootable: // scratch replaces a system only with a reinstall request
+		isReplaced := result.Request > d.Request && result.Request == n.Reinstall.Request && n.Reinstall.Replaces()
 		d.Unsure = (d.Unsure || d.Bootable) && !isReplaced
 		d.Bootable = false
 		if !d.Unsure || d.MAC == "" {
@@ -99,6 +99,6 @@ func afterResult(n *inventory.Node, earlier, report inventory.Status) inventory.
 	default:
 		d.Unsure = !d.Bootable
 	}
-	d.Order = max(d.Order, result.Order)
+	d.Request = max(d.Request, result.Request)
 	return d
 }

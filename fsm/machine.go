@@ -115,7 +115,7 @@ func follow(tx *inventory.Tx, e inventory.Envelope, index uint64) error {
 	if err := followAddresses(tx); err != nil {
 		return err
 	}
-	endOrders(tx, e)
+	endRequests(tx, e)
 	unbooted := unbootedMachines(tx)
 	followMachines(tx, e.At)
 	tx.Retire(index)

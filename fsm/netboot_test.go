@@ -69,7 +69,7 @@ func TestNetbootStories(t *testing.T) {
 		for fact, got := range map[string]bool{
 			"once": n.NetbootOnce != 0, "localboot": n.LocalBoot, "foreign": disks.Foreign, "bootable": disks.Bootable,
 			"running": history.Netboot(new(inv.StoredStatus(n.ID))) != "",
-			"order":   inv.PendingReinstallation(n).Order > 0, "upload": len(slices.Collect(inv.Uploads())) > 0,
+			"order":   inv.PendingReinstallation(n).Request > 0, "upload": len(slices.Collect(inv.Uploads())) > 0,
 		} {
 			if got != strings.Contains(c.want, fact) {
 				t.Errorf("%s: %s is %t", c.story, fact, got)

@@ -32,7 +32,7 @@ type storyActor struct {
 	reports int      // in the run
 	order   uint64   // that the run carries out
 	version string   // that the run installs
-	packs   int      // number of the last version
+	builds  int      // number of the last version
 	entries []uint64 // of the change log, for "undo"
 }
 
@@ -99,9 +99,9 @@ func (a *storyActor) act(word string) {
 	word, suffix, _ := strings.Cut(word, ":")
 	back, _ := strconv.Atoi(suffix)
 	if word == "pack" {
-		a.packs++
+		a.builds++
 	}
-	version := fmt.Sprintf("%016x", max(0, a.packs-back))
+	version := fmt.Sprintf("%016x", max(0, a.builds-back))
 	if document := cmp.Or(storyDocuments[word], objectDocuments[word]); document != "" {
 		a.send(inventory.Apply{Document: kit.Document(strings.ReplaceAll(document, "VERSION", version))})
 	} else if c := a.command(word, version, back); c != nil {
@@ -175,7 +175,7 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 	return map[string]inventory.Command{
 		"reinstall":    inventory.ReinstallNodes{Nodes: nodes},
 		"wipe":         inventory.ReinstallNodes{Nodes: nodes, Wipe: true},
-		"erase":        inventory.ReinstallNodes{Nodes: nodes, EraseKept: true},
+		"erase":        inventory.ReinstallNodes{Nodes: nodes, ErasePreserved: true},
 		"erase-one":    inventory.ReinstallNodes{Nodes: nodes, Erase: "/a"},
 		"erase-others": inventory.ReinstallNodes{Nodes: nodes, Wipe: true, EraseOthers: true},
 		"adopt":        inventory.ReinstallNodes{Nodes: nodes, Adopt: true, KeepSystem: true},
@@ -200,7 +200,7 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 		"moved-adopt":  inventory.AdoptCluster{Head: moved},
 		"remove-head":  inventory.RemoveHead{Name: "h2"},
 		"promote":      inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: version}},
-		"promote-back": inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: version, Except: []inventory.ID{1}}, Withdrawn: new("00000000000000ff")},
+		"promote-back": inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: version, Except: []inventory.ID{1}}, RolledBack: new("00000000000000ff")},
 		"drop":         inventory.DeleteVersion{Version: version},
 	}[word]
 }
@@ -243,7 +243,7 @@ func (a *storyActor) recordCommands(version string) map[string]inventory.Command
 		"seen":            inventory.RecordStatus{Sightings: []inventory.Sighting{seen}},
 		"firmware":        inventory.RecordStatus{Sightings: []inventory.Sighting{firmware}},
 		"first-plan":      inventory.RecordStatus{Sent: []inventory.SentRecord{{Node: n.ID, Part: inventory.SentPlan, Boot: boot, At: a.now, Addresses: first}}},
-		"proven":          trial(inventory.Trial{Returned: true}),
+		"proven":          trial(inventory.Trial{BackAndHealthy: true}),
 		"canary-promotes": inventory.RecordRollout{Promotions: []inventory.GroupVersion{{Group: n.Group, Version: version}}},
 		"holds":           inventory.RecordRollout{Attempts: []inventory.Attempt{{Node: n.ID, Revision: inv.Attempt(n.ID).Revision, System: inventory.System{Version: version}, Open: true, Holds: true}}},
 		"unjudged":        failure(inventory.Failure{}),
@@ -280,7 +280,7 @@ func (a *storyActor) wanted() string {
 	inv := a.site.View()
 	g, _ := inv.Group("compute")
 	n, _ := inv.Node("n1")
-	if v, err := inv.WantedVersion(g, n); err == nil {
+	if v, err := inv.TargetVersion(g, n); err == nil {
 		return v.ID
 	}
 	return ""
@@ -293,12 +293,12 @@ func (a *storyActor) installerReport(word string) inventory.Status {
 	}
 	if word == "begin" {
 		a.run++
-		a.order = a.site.View().PendingReinstallation(n).Order
+		a.order = a.site.View().PendingReinstallation(n).Request
 		a.version = a.wanted()
 	}
 	a.reports++
 	s := inventory.Status{Stage: plan.StageSuccess, Run: fmt.Sprint("run", a.run), Number: a.reports, Version: a.version}
-	disks := inventory.DiskStatus{Order: a.order, MAC: n.MAC, Bootable: true}
+	disks := inventory.DiskStatus{Request: a.order, MAC: n.MAC, Bootable: true}
 	switch word {
 	case "begin":
 		s.Stage = plan.StageRequest
@@ -330,7 +330,7 @@ func (a *storyActor) installerReport(word string) inventory.Status {
 		s.Disks = disks
 		s.FinishedBoots = a.site.View().FinishedBoots(n.ID) + 1
 	case "scratch":
-		s.Disks = inventory.DiskStatus{Order: a.order, MAC: n.MAC}
+		s.Disks = inventory.DiskStatus{Request: a.order, MAC: n.MAC}
 	case "first-installed": // from the first machine of the node
 		s.Node = n.ID
 		s.Disks = disks

@@ -180,8 +180,8 @@ func (a *storyActor) objectCommands(version string) map[string]inventory.Command
 		"end-rollout":   inventory.RecordRollout{Proofs: []inventory.Proof{{Version: version, Revision: inv.Proof(version).Revision}}},
 		"test":          imageTest(inv, "compute", version),
 		"test-spare":    imageTest(inv, "spare", version),
-		"follow":        a.packAfter(version),
-		"full-pack":     a.fullPack(),
+		"follow":        a.buildAfter(version),
+		"full-pack":     a.fullBuild(),
 		"bare-pack":     generator{}.publish("00000000000000ff", "compute", a.now),
 		"cards":         inventory.RecordStatus{Cards: []inventory.CardRecord{cards}},
 		"no-cards":      inventory.RecordStatus{Cards: []inventory.CardRecord{noCards}},
@@ -231,8 +231,8 @@ func imageTest(inv *inventory.Inventory, image, version string) inventory.Comman
 	return c
 }
 
-// packAfter returns a pack that has begun when the version was the newest one. The pack has the same ID each time.
-func (a *storyActor) packAfter(version string) inventory.Command {
+// buildAfter returns a build that has begun when the version was the newest one. The build has the same ID each time.
+func (a *storyActor) buildAfter(version string) inventory.Command {
 	c := generator{}.publish("00000000000000f0", "compute", a.now).(inventory.PublishVersion)
 	follows := "unknown"
 	if v, ok := a.site.View().Version(version); ok {
@@ -242,8 +242,8 @@ func (a *storyActor) packAfter(version string) inventory.Command {
 	return c
 }
 
-// fullPack returns a pack with a value in each field of the version.
-func (a *storyActor) fullPack() inventory.Command {
+// fullBuild returns a build with a value in each field of the version.
+func (a *storyActor) fullBuild() inventory.Command {
 	v := filled[inventory.ImageVersion]()
 	v.ID = "00000000000000ff"
 	v.Created = a.now

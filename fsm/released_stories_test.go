@@ -15,8 +15,8 @@ func ruleStories() []string {
 		diskless = " 1m address 1s script 1s begin 1s write 1s success "
 		install  = " 1m address 1s script 1s begin 1s write 1s installed "
 		local    = " address 1s local "
-		pack     = " 1h pack hold "
-		packs    = pack + pack + pack + pack
+		build    = " 1h pack hold "
+		builds   = build + build + build + build
 	)
 	return []string{
 		// Local boots: further network entries, and answers of iPXE.
@@ -33,8 +33,8 @@ func ruleStories() []string {
 		diskless + "1s up 1m shutdown 14m down 1s up 1m down 1s up 1s shutdown 1s restart 1s down",
 		// Long boots and long histories.
 		"address 1s script begin write download success 1s up 1s down" + strings.Repeat(" 1s custom", 15) + " success 1s up 1s down 1s up",
-		diskless + "localboot" + strings.Repeat(" 1h"+local+"1m up", 11) + packs + "off drop:4 netboot drop:4",
-		diskless + pack + "address script 1s up begin overtaken write 1m address script off 1s up",
+		diskless + "localboot" + strings.Repeat(" 1h"+local+"1m up", 11) + builds + "off drop:4 netboot drop:4",
+		diskless + build + "address script 1s up begin overtaken write 1m address script off 1s up",
 		// Reports about disks.
 		"disk" + install + "1m" + local + "1s address 1m up begin old-write begin old-installed begin fail write address installed begin success",
 		"layout erase begin write scratch cancel begin write scratch disk" + install + "card 1m" + local + "1s address 1m up",
@@ -54,23 +54,23 @@ func ruleStories() []string {
 		"disk erase undo undo cancel undo" + install + "undo undo wipe card undo:1 undo undo:2",
 		"disk erase" + install + "delete reinstall up undo" + install + "wipe delete undo delete add undo:1 undo give-card undo:3",
 		// Versions: order, copies, pins and running nodes.
-		packs + "-2h pack hold pack hold 5h repack:2 lose undo drop:2 drop drop hold lose",
-		"1h pack 1h pack" + packs + "1h pack 1h pack 1h pack one-copy",
-		"pin" + pack + "pin-group" + packs + "drop:5 drop:4 unpin drop:5" + pack + "withdraw" + pack + "withdraw undo",
-		diskless + packs + "drop:4 address drop:4",
-		diskless + packs + "off drop:4",
-		"restart" + pack + "drop:1",
-		"disk" + install + packs + "address drop:4 off drop:4 service drop:4",
+		builds + "-2h pack hold pack hold 5h repack:2 lose undo drop:2 drop drop hold lose",
+		"1h pack 1h pack" + builds + "1h pack 1h pack 1h pack one-copy",
+		"pin" + build + "pin-group" + builds + "drop:5 drop:4 unpin drop:5" + build + "withdraw" + build + "withdraw undo",
+		diskless + builds + "drop:4 address drop:4",
+		diskless + builds + "off drop:4",
+		"restart" + build + "drop:1",
+		"disk" + install + builds + "address drop:4 off drop:4 service drop:4",
 		"pack-spare spare pack-spare pack-spare:1 hold:1 delete-spare undo delete-spare lose:1 repack:1 undo:1",
 		// Failed and good versions.
-		diskless + "1s up" + pack + "off" + packs + "drop:5 failed" + pack + "failed-in-group" + packs + "proven" + packs,
-		diskless + "1s up 9m59s down" + pack + diskless + "1s up 10m down" + pack + "localboot" + local + "1m up" + packs + "repack:5 drop",
-		diskless + "1s up" + pack + "unjudged" + pack + "unjudged" + pack + "proven unjudged upgrade" + packs,
+		diskless + "1s up" + build + "off" + builds + "drop:5 failed" + build + "failed-in-group" + builds + "proven" + builds,
+		diskless + "1s up 9m59s down" + build + diskless + "1s up 10m down" + build + "localboot" + local + "1m up" + builds + "repack:5 drop",
+		diskless + "1s up" + build + "unjudged" + build + "unjudged" + build + "proven unjudged upgrade" + builds,
 		// Staged images, and the versions that were proven last.
-		"proven" + pack + diskless + "1s up" + pack + "proven" + packs + "drop:6" + pack + "proven" + packs,
-		"stage" + pack + "drop:1 canary-promotes canary-promotes" + packs + "drop:4 promote undo promote:5" + pack + "promote failed" + packs,
-		"stage" + pack + "withdraw promote undo:1 promote-back unstage undo 1h pack promote hold promote repack:2 restore" + pack,
-		"proven" + pack + "failed-in-group stage image-options" + pack + "holds canary-promotes undo:2 undo" + packs,
+		"proven" + build + diskless + "1s up" + build + "proven" + builds + "drop:6" + build + "proven" + builds,
+		"stage" + build + "drop:1 canary-promotes canary-promotes" + builds + "drop:4 promote undo promote:5" + build + "promote failed" + builds,
+		"stage" + build + "withdraw promote undo:1 promote-back unstage undo 1h pack promote hold promote repack:2 restore" + build,
+		"proven" + build + "failed-in-group stage image-options" + build + "holds canary-promotes undo:2 undo" + builds,
 		"1h pack stage hold spare stage-spare pack-spare:9 delete-spare undo",
 		// Settings that nodes have received, with records in any order.
 		"sent-script 1s sent-plan sent-sync" + diskless + "sent-sync 1s sent-script 1s other-plan" + diskless + "sent-plan -2s other-script sent-plan",

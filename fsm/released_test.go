@@ -76,12 +76,12 @@ func TestReleasedLogs(t *testing.T) {
 
 // readLogs returns the entries of the recorded logs in a file.
 func readLogs(t *testing.T, file string) []recordedEntry {
-	packed, err := os.ReadFile(file)
+	built, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatalf("%v: make generate writes the samples of a new format", err)
 	}
 	z, _ := zstd.NewReader(nil)
-	plain, err := z.DecodeAll(packed, nil)
+	plain, err := z.DecodeAll(built, nil)
 	var entries []recordedEntry
 	if err != nil || json.Unmarshal(plain, &entries) != nil || len(entries) == 0 {
 		t.Fatalf("%s is damaged: %v", file, err)
@@ -172,9 +172,9 @@ func stateHash(t *testing.T, m *fsm.Machine) string {
 // recordSamples writes the missing samples of the newest format.
 func recordSamples(t *testing.T) {
 	for file, content := range map[string]func() string{
-		logFile(inventory.FormatVersion):                          func() string { return packLogs(t, generatedLogs(t)) },
-		storyFile(inventory.FormatVersion):                        func() string { return packLogs(t, storyLogs(t)) },
-		objectFile(inventory.FormatVersion):                       func() string { return packLogs(t, objectLogs(t)) },
+		logFile(inventory.FormatVersion):                          func() string { return buildLogs(t, generatedLogs(t)) },
+		storyFile(inventory.FormatVersion):                        func() string { return buildLogs(t, storyLogs(t)) },
+		objectFile(inventory.FormatVersion):                       func() string { return buildLogs(t, objectLogs(t)) },
 		fmt.Sprintf("testdata/v%d.snap", inventory.FormatVersion): func() string { return dump(t, withContents(t, completeSite(t)).View()) },
 	} {
 		if _, err := os.Stat(file); err == nil {
@@ -203,8 +203,8 @@ func generatedLogs(t *testing.T) [][][]byte {
 	return logs
 }
 
-// packLogs returns the content of a file with the logs and their states.
-func packLogs(t *testing.T, logs [][][]byte) string {
+// buildLogs returns the content of a file with the logs and their states.
+func buildLogs(t *testing.T, logs [][][]byte) string {
 	var entries []recordedEntry
 	for _, log := range logs {
 		m := fsm.New()
@@ -213,12 +213,12 @@ func packLogs(t *testing.T, logs [][][]byte) string {
 			entries = append(entries, recordedEntry{uint64(i + 1), data, stateHash(t, m)})
 		}
 	}
-	var packed bytes.Buffer
-	z, _ := zstd.NewWriter(&packed, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
+	var built bytes.Buffer
+	z, _ := zstd.NewWriter(&built, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
 	if err := json.NewEncoder(z).Encode(entries); err != nil || z.Close() != nil {
 		t.Fatal(err)
 	}
-	return packed.String()
+	return built.String()
 }
 
 // specialCases returns a site after commands that the generator does not make: values at the limits, doubtful values
@@ -281,7 +281,7 @@ func specialCases(t *testing.T) *site {
 	return s
 }
 
-// withContents adds files, accounts, variables, a pinned version, a running version and a withdrawn version.
+// withContents adds files, accounts, variables, a pinned version, a running version and a rolled-back version.
 func withContents(t *testing.T, s *site) *site {
 	s.must(t, inventory.Apply{Document: kit.Document(`{"cluster": {"vars": {"site": "lab"}}, "osimages": {"compute": {"withdrawn": "000000000000000f"}},
 		"groups": {"compute": {"vars": {"cpus": "64"}, "kernopts": "nosmt"}}, "nodes": {"node002": {"vars": {"rack": "1"}, "version": "000000000000000a"}},

@@ -7,7 +7,7 @@ import "github.com/clustervision/luna/inventory"
 
 // The first format of each rule.
 const (
-	formatFinalOrders     = 9 // an ended order for disks cannot return
+	formatFinalRequests   = 9 // an ended request for disks cannot return
 	formatRestartsOverSSH = 9 // reports and answers to pings can arrive before or after the record of a restart
 	formatVersionSerials  = 9 // the state machine numbers the versions of an osimage
 	formatAccountRenames  = 9 // members, primary groups and the owners of files follow the rename of an account
@@ -16,7 +16,7 @@ const (
 	formatFailedVersions = 10 // the heads record which versions have run, and keep the last good version
 	formatLateLogins     = 10 // the record of a login by a head keeps the refusals of the BMC
 	formatMachines       = 10 // a new MAC address ends the tokens and the results of the earlier machine
-	formatImpliedRoots   = 10 // an order ends with the root that a partscript implies, and the heads record the run of a partscript
+	formatImpliedRoots   = 10 // a reinstall request ends with the root that a partscript implies, and the heads record the run of a partscript
 	formatUsedAddresses  = 10 // the heads record the addresses that machines have, and reserve the old ones
 	formatNewPasswords   = 10 // a restore and a fixed password end the numbers of the derived passwords of BMCs
 	formatDHCPv6         = 10 // an IPv6 network can have DHCP
@@ -49,8 +49,8 @@ func followBefore11(tx *inventory.Tx, e inventory.Envelope, index uint64) error 
 			return err
 		}
 	}
-	if !predates(tx, formatFinalOrders) {
-		endOrders(tx, e)
+	if !predates(tx, formatFinalRequests) {
+		endRequests(tx, e)
 	}
 	if !predates(tx, formatMachines) {
 		followMachines(tx, e.At)

@@ -39,7 +39,7 @@ func judgeEarlierFailures(tx *inventory.Tx) {
 	noteVersionsThatRan(tx)
 	for _, old := range slices.Collect(tx.Proofs()) {
 		v, exists := tx.Version(old.Version)
-		if (exists && v.HasRun) || hasReturned(*old) {
+		if (exists && v.HasRun) || isBackAndHealthy(*old) {
 			continue
 		}
 		p := *old

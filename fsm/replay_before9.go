@@ -27,7 +27,7 @@ func disksBefore9(earlier, report inventory.Status) inventory.DiskStatus {
 		d.Bootable = false
 		if report.Disks.MAC != "" {
 			d = report.Disks
-			d.Order = max(d.Order, earlier.Disks.Order)
+			d.Request = max(d.Request, earlier.Disks.Request)
 		}
 	case report.Stage == plan.StagePartScript && earlier.Run == report.Run:
 		d.Bootable = false

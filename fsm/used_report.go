@@ -28,7 +28,7 @@ func learnFromStatus(tx *inventory.Tx, n *inventory.Node, earlier, report invent
 	case now.Up && isUnknownSystem(tx, n): // a system that Luna has not booted
 		useAll(tx, n, true)
 	}
-	endsOrder := earlier.Disks.Order < n.Reinstall.Order && n.Reinstall.Order == report.Disks.Order
+	endsOrder := earlier.Disks.Request < n.Reinstall.Request && n.Reinstall.Request == report.Disks.Request
 	isAdoption := report.Stage == plan.StageFound && !report.Failed && endsOrder && n.Reinstall.KeepSystem
 	if now.FinishedBoots > earlier.FinishedBoots {
 		learnFromSuccess(tx, n, now.FinishedBoots-1)

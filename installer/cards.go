@@ -20,7 +20,7 @@ func (in *installation) lacksNodeCard() bool {
 	return card != "" && !hasBootedFromIt && !in.host.HasCard(card)
 }
 
-// checkMachine stops a machine without the card of the node before anything can write to its disks. The orders and the records of the
+// checkMachine stops a machine without the card of the node before anything can write to its disks. The requests and the records of the
 // heads apply to the machine with this card. An address in other_macs can be wrong, and a kexec can bring a token to another machine.
 func (in *installation) checkMachine(ctx context.Context) error {
 	scripts := in.plan.Scripts()

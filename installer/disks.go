@@ -23,10 +23,10 @@ const (
 )
 
 // confirmInstallation returns when the heads have stored a report of this run, and still want an installation on the disks. A head
-// without contact to the quorum may not know that the node is installed or that the order has ended, and could not
+// without contact to the quorum may not know that the node is installed or that the request has ended, and could not
 // record the result.
 func (in *Installer) confirmInstallation(ctx context.Context) error {
-	for deadline := time.Now().Add(min(recordTimeout, in.cfg.PlanTimeout)); (in.plan.RootType == plan.RootDisk || orderOf(in.plan) > 0) && in.host.HasTools(); {
+	for deadline := time.Now().Add(min(recordTimeout, in.cfg.PlanTimeout)); (in.plan.RootType == plan.RootDisk || requestOf(in.plan) > 0) && in.host.HasTools(); {
 		switch d := in.plan.Disks; {
 		case d.Installed:
 			return fmt.Errorf("%w: the node is installed on its disks, and only luna node reinstall replaces the system", host.ErrRestart)
@@ -45,15 +45,15 @@ func (in *Installer) confirmInstallation(ctx context.Context) error {
 	return nil
 }
 
-// orderOf returns the number of the pending order, or 0.
-func orderOf(p plan.Plan) uint64 {
+// requestOf returns the number of the pending request, or 0.
+func requestOf(p plan.Plan) uint64 {
 	if p.Disks == nil {
 		return 0
 	}
-	return p.Disks.Order
+	return p.Disks.Request
 }
 
-// diskWork returns the declared disks of a plan without the values that do not change the installation.
+// diskWork returns the disk layout of a plan without the values that do not change the installation.
 func diskWork(p plan.Plan) *plan.Disks {
 	if p.Disks == nil {
 		return nil
@@ -65,7 +65,7 @@ func diskWork(p plan.Plan) *plan.Disks {
 	return &d
 }
 
-// diskSteps are the steps of an installation for the declared disks.
+// diskSteps are the steps of an installation for the disk layout.
 type diskSteps struct{ *installation }
 
 // hasDisks reports whether the installation prepares disks. A simulation touches no disk.
@@ -73,7 +73,7 @@ func (in diskSteps) hasDisks() bool {
 	return in.plan.Disks != nil && in.cfg.Environment != Simulation
 }
 
-// checkDisks plans the declared disks. The stage comes before the partscript, so the heads know that a refusal has changed nothing.
+// checkDisks plans the disk layout. The stage comes before the partscript, so the heads know that a refusal has changed nothing.
 func (in diskSteps) checkDisks(ctx context.Context) (err error) {
 	if in.layout = nil; !in.hasDisks() {
 		return nil
@@ -81,14 +81,14 @@ func (in diskSteps) checkDisks(ctx context.Context) (err error) {
 	in.stage(plan.StageCheckDisks)
 	need := in.plan.Root.UnpackedSize
 	in.layout, err = disks.Local(in.log).Check(ctx, *in.plan.Disks, need+need/8+16*mib)
-	if err == nil && orderOf(in.plan) > 0 && orderOf(in.plan) < in.layout.Order {
+	if err == nil && requestOf(in.plan) > 0 && requestOf(in.plan) < in.layout.Request {
 		const text = "the order has no effect, because the disks have recorded a later order: give the order again if you need it"
 		in.begun.problem(problem.New(problem.Disks, "", text))
 	}
 	if err == nil && in.layout.Found {
 		err = in.keepFound(ctx)
 	} else if err == nil {
-		err = in.layout.TryKept(ctx, host.WorkDir)
+		err = in.layout.TryPreserved(ctx, host.WorkDir)
 	}
 	if _, hasStage := errors.AsType[*stageError](err); err == nil || hasStage {
 		return err
@@ -104,7 +104,7 @@ func (in diskSteps) checkDisks(ctx context.Context) (err error) {
 	return failure
 }
 
-// createDisks writes the declared disks, and mounts the file systems that get files of the image.
+// createDisks writes the disk layout, and mounts the file systems that get files of the image.
 func (in diskSteps) createDisks(ctx context.Context) error {
 	if in.written { // by an earlier attempt, so the layout is outdated
 		if err := in.checkDisks(ctx); err != nil {
@@ -187,7 +187,7 @@ func (in diskSteps) recordInstallation(ctx context.Context) error {
 	return in.layout.Finish(ctx)
 }
 
-// protectsSystem reports whether the disks have a finished installation that a prescript could erase without an order.
+// protectsSystem reports whether the disks have a finished installation that a prescript could erase without a reinstall request.
 func (in diskSteps) protectsSystem(ctx context.Context) bool {
 	return in.hasDisks() && in.plan.RootType == plan.RootDisk && disks.Local(in.log).HasSystem(ctx, *in.plan.Disks)
 }

@@ -17,7 +17,7 @@ import (
 const initrdTimeout = 10 * time.Minute
 
 // needsCompleteInitrd reports whether the installation must begin again in the complete initrd. Scripts need its shell, and
-// declared disks need its tools. After a failure, its shell and its drivers may help. A torrent_if needs its driver, and its name from udev.
+// disk layouts need its tools. After a failure, its shell and its drivers may help. A torrent_if needs its driver, and its name from udev.
 // So does a boot card with another driver than the boot interface.
 func (in *Installer) needsCompleteInitrd() bool {
 	_, noTorrent := torrentInterface(in.plan)

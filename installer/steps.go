@@ -36,8 +36,8 @@ type installation struct {
 	unpacked bool          // the tree is complete
 	bmc      *plan.BMC     // the user and the password of the BMC are as in this setup; nil: not configured
 	bmcVLAN  *int          // for the reports
-	layout   *disks.Layout // nil without declared disks
-	written  bool          // an attempt has written to the declared disks
+	layout   *disks.Layout // nil without a disk layout
+	written  bool          // an attempt has written to the disk layout
 
 	microcode microcodeCheck
 }
@@ -59,7 +59,7 @@ type step struct {
 // steps returns the steps after the request for the plan. The list is the same for all plans.
 func (in *installation) steps() []step {
 	steps := []step{
-		{stage: plan.StagePreScript, run: in.preScript, input: func(p plan.Plan) any { return []any{scriptInput(p, p.Scripts().Pre), orderOf(p)} }},
+		{stage: plan.StagePreScript, run: in.preScript, input: func(p plan.Plan) any { return []any{scriptInput(p, p.Scripts().Pre), requestOf(p)} }},
 		{run: diskSteps{in}.checkDisks, input: func(p plan.Plan) any { return diskWork(p) }},
 		{
 			stage: plan.StagePartScript, run: in.mountRoot, undo: in.host.ReleaseRoot,
@@ -252,9 +252,9 @@ func (in *installation) report(r plan.Report) {
 	r.Problems, r.Topics = problem.Split(in.problems())
 	hasResult := r.Stage == plan.StageSuccess || r.Stage == plan.StageFound
 	if d := in.plan.Disks; d != nil && hasResult {
-		r.Disks = &plan.DisksReport{Order: d.Order, Root: in.plan.RootType == plan.RootDisk}
+		r.Disks = &plan.DisksReport{Request: d.Request, Root: in.plan.RootType == plan.RootDisk}
 		if in.layout != nil {
-			r.Disks.Order = in.layout.Order
+			r.Disks.Request = in.layout.Request
 		}
 	}
 	r.BMCVLAN = in.bmcVLAN

@@ -1,11 +1,11 @@
 package inventory
 
-// PublishVersion adds a packed version of an osimage. At first only one head holds the version.
+// PublishVersion adds a built version of an osimage. At first only one head holds the version.
 type PublishVersion struct {
 	OSImage string       `json:"osimage"`
 	Version ImageVersion `json:"version"` // ID, Created, KernVer, artifacts, UnpackedSize
 	Head    string       `json:"head"`
-	// Follows is the mark of the newest version at the start of the pack, or "" if there was none. Nil sets no condition.
+	// Follows is the mark of the newest version at the start of the build, or "" if there was none. Nil sets no condition.
 	Follows *string `json:"follows,omitempty" since:"9"`
 }
 

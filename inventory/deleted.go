@@ -53,7 +53,7 @@ func (tx *Tx) FollowImages() {
 
 func restoreVersions(tx *Tx, image ID) {
 	for _, d := range slices.Collect(tx.DeletedVersionsOf(image)) {
-		if _, taken := tx.Version(d.ID); !taken { // an osimage with the same content may have been packed since
+		if _, taken := tx.Version(d.ID); !taken { // an osimage with the same content may have been built since
 			v := d.ImageVersion
 			tx.put(tVersion, &v)
 		}

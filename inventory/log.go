@@ -175,7 +175,7 @@ func (tx *Tx) Log(e Envelope) uint64 {
 
 // action returns the name of a command for the log, such as "change node" for an Apply that changes nodes.
 func action(c Command) string {
-	if order, ok := c.(ReinstallNodes); ok && order.KeepSystem {
+	if request, ok := c.(ReinstallNodes); ok && request.KeepSystem {
 		return "adopt-disks"
 	}
 	if _, ok := c.(RecordRollout); ok { // it changes no other object
@@ -297,7 +297,7 @@ func (c Change) Docs(before, after *Inventory) (was, is any) {
 	}
 	was, is = patchOf(before, b), patchOf(after, a)
 	if old, ok := b.(*Node); ok && a != nil && old.Reinstall != a.(*Node).Reinstall {
-		was, is = withOrder(was, old.Reinstall), withOrder(is, a.(*Node).Reinstall)
+		was, is = withRequest(was, old.Reinstall), withRequest(is, a.(*Node).Reinstall)
 	}
 	if old, ok := b.(*Node); ok && a != nil && old.NetbootOnce != a.(*Node).NetbootOnce {
 		was = extended{was, "netboot_once", ref(before, tNetboot, old.NetbootOnce)}

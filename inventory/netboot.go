@@ -61,6 +61,6 @@ func (inv *Inventory) StartedNetboot(n *Node, ticket uint32) (*Netboot, bool) {
 // MustRecordStart reports whether the start of its next entry changes a node, or what the heads know about its disks. All other
 // starts need no quorum.
 func (inv *Inventory) MustRecordStart(n *Node, entry *Netboot) bool {
-	isProtected := inv.StoredStatus(n.ID).Disks.Foreign && inv.PendingReinstallation(n).Order == 0
+	isProtected := inv.StoredStatus(n.ID).Disks.Foreign && inv.PendingReinstallation(n).Request == 0
 	return n.NetbootOnce != 0 || entry.Installs() || entry.MayWrite() && !isProtected
 }

@@ -111,7 +111,7 @@ type Duty struct {
 // if the kernel has them.
 const DefaultKernModules = "ipmi_devintf,ipmi_si,ipmi_msghandler"
 
-// OSImage is an osimage: the directory tree of an operating system on a head, with settings.
+// OSImage is an osimage: the image directory of an operating system on a head, with settings.
 type OSImage struct {
 	ID   ID     `json:"id"`
 	Name string `json:"name"`
@@ -133,11 +133,11 @@ type OSImageSettings struct {
 	Comment         *string `json:"comment" text:"long" doc:"comment"`
 	Source          *string `json:"source" maxLength:"4096" since:"6" doc:"origin of the image, recorded by luna osimage import"`
 	Digest          *string `json:"digest" maxLength:"200" since:"6" doc:"digest of the source, recorded by luna osimage import"`
-	Withdrawn       string  `json:"withdrawn" words:"," since:"6" doc:"IDs of the versions that were rolled back with luna osimage rollback, comma separated"`
+	RolledBack      string  `json:"withdrawn" words:"," since:"6" doc:"IDs of the versions that were rolled back with luna osimage rollback, comma separated"`
 	Staged          bool    `json:"staged" since:"11" doc:"nodes boot a new version only after a canary of their group has returned healthy with it, or after luna osimage promote"`
 }
 
-// ImageVersion is a packed, immutable version of an osimage: the root file system, the kernel and the initrd. A
+// ImageVersion is a built, immutable version of an osimage: the root file system, the kernel and the initrd. A
 // hash identifies each artifact.
 type ImageVersion struct {
 	ID      string    `json:"id"` // 16 hex digits of the hash of the artifacts and the kernel version
@@ -151,37 +151,37 @@ type ImageVersion struct {
 	// SmallInitrd if it exists and has the driver of their card, and else Initrd.
 	SmallInitrd Artifact `json:"small_initrd,omitzero"`
 	// CompressedRoot has the files of Root as a squashfs, for groups with root=compressed. A version has CompressedRoot if
-	// the osimage had such a group at the time of the pack.
+	// the osimage had such a group at the time of the build.
 	CompressedRoot Artifact `json:"compressed_root,omitzero" since:"7"`
-	// SecureBoot has the shim and the signed GRUB of the tree.
+	// SecureBoot has the shim and the signed GRUB of the image directory.
 	SecureBoot SignedBoot `json:"secure_boot,omitzero" since:"8"`
-	// TokenInInitrd is false if Initrd is a copy from the tree, or from release e94f7f4.
+	// TokenInInitrd is false if Initrd is a copy from the image directory, or from release e94f7f4.
 	TokenInInitrd bool `json:"token_in_initrd,omitempty"`
 	// Features describes the installer that releases before 3.0.0 have put into their initrds. That installer no longer runs.
 	Features []string `json:"features,omitempty" since:"3"`
 	// Compression is the best method with which the kernel can decompress an initrd: zstd or gzip. It is empty if it is unknown.
 	Compression string `json:"compression,omitempty" since:"12"`
-	// Arch is the architecture of the tree: amd64 or arm64. It is empty if it is unknown.
+	// Arch is the architecture of the image directory: amd64 or arm64. It is empty if it is unknown.
 	Arch string `json:"arch,omitempty" since:"8"`
-	// NoShell marks a version of a tree without dracut. Its Initrd has all network drivers, but no shell, no tools and only
+	// NoShell marks a version of an image directory without dracut. Its Initrd has all network drivers, but no shell, no tools and only
 	// common drivers for disks.
 	NoShell bool `json:"no_shell,omitempty" since:"4"`
-	// NetworkManagers are the programs that configure the network of the tree, and so define the format of params. The
+	// NetworkManagers are the programs that configure the network of the image directory, and so define the format of params. The
 	// list is empty if they are unknown.
 	NetworkManagers []string `json:"network_managers,omitempty" since:"5"`
-	// UIDs and GIDs have the IDs of the users and the groups in the tree, by name. Both are empty if they are unknown.
+	// UIDs and GIDs have the IDs of the users and the groups in the image directory, by name. Both are empty if they are unknown.
 	UIDs map[string]int `json:"uids,omitempty" since:"6"`
 	GIDs map[string]int `json:"gids,omitempty" since:"6"`
-	// MissingHashes has the prefixes of the password hashes that the tree cannot verify, such as $y$.
+	// MissingHashes has the prefixes of the password hashes that the image directory cannot verify, such as $y$.
 	MissingHashes []string `json:"missing_hashes,omitempty" since:"9"`
-	// DiskTools lists what the tree has of the programs and boot loaders for declared disks. The list is empty if they are unknown.
+	// DiskTools lists what the image directory has of the programs and boot loaders for a disk layout. The list is empty if they are unknown.
 	DiskTools []string `json:"disk_tools,omitempty" since:"8"`
 	// Comment is the note of the administrator who has built the version.
 	Comment string `json:"comment,omitempty" since:"11"`
 	// PackageList is the SHA-256 of a file in the stores of the heads: see package pkglist. It is empty if the packages are unknown.
 	PackageList string `json:"package_list,omitempty" since:"11"`
 	ImageLineage
-	// UnpackedSize is the disk space for the unpacked tree, in bytes.
+	// UnpackedSize is the disk space for the unpacked image directory, in bytes.
 	UnpackedSize int64 `json:"unpacked_size"`
 	// Holders are the heads with verified copies of all artifacts, sorted by ID.
 	Holders []ID `json:"holders"`
@@ -199,11 +199,11 @@ const (
 
 // ImageLineage relates a version to the other versions of its osimage. It is empty for versions from before format 9.
 type ImageLineage struct {
-	// Serial is the place in the order of packs. The state machine sets Serial and PackedBy.
+	// Serial is the place in the order of builds. The state machine sets Serial and BuiltBy.
 	Serial uint64 `json:"serial,omitempty" since:"9"`
-	// PackedBy is the name of the head that has packed the version last.
-	PackedBy string `json:"packed_by,omitempty" since:"9"`
-	// Stems has the marks of the versions from which the root file system stems, if they existed at the pack.
+	// BuiltBy is the name of the head that has built the version last.
+	BuiltBy string `json:"packed_by,omitempty" since:"9"`
+	// Stems has the marks of the versions from which the root file system stems, if they existed at the build.
 	Stems []string `json:"stems,omitempty" since:"9"`
 	// Modules has a fingerprint of the modules in the root file system, by the version of their kernel.
 	Modules map[string]string `json:"modules,omitempty" since:"9"`
@@ -397,7 +397,7 @@ type Status struct {
 	// Installed is the image version of the last installation, which may be older than all Boots. It is empty if this
 	// installation has failed. Only the state machine sets this field.
 	Installed string `json:"installed,omitempty" since:"5"`
-	// Disks describes the declared disks. Of the reports, only a success has this field.
+	// Disks describes the disk layout. Of the reports, only a success has this field.
 	Disks DiskStatus `json:"disks,omitzero" since:"8"`
 	// Sent has the settings of the last finished installation and of the next one, as far as they are known.
 	Sent []Sent `json:"sent,omitempty" since:"10"`

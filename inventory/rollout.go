@@ -26,10 +26,10 @@ type Trial struct {
 	// Canaries are the nodes that may have the system, and have not returned healthy with it.
 	Canaries []Canary `json:"canaries,omitempty"`
 
-	Returned bool     `json:"returned,omitempty"` // a node has returned healthy
-	SSH      bool     `json:"ssh,omitempty"`      // such a node had an SSH server
-	Checks   []string `json:"checks,omitempty"`   // tests that such nodes have passed: names, or digests of commands
-	Problems []string `json:"problems,omitempty"` // old problems that all such nodes still had
+	BackAndHealthy bool     `json:"returned,omitempty"` // a node has returned healthy
+	SSH            bool     `json:"ssh,omitempty"`      // such a node had an SSH server
+	Checks         []string `json:"checks,omitempty"`   // tests that such nodes have passed: names, or digests of commands
+	Problems       []string `json:"problems,omitempty"` // old problems that all such nodes still had
 
 	// Groups has digests of what all nodes of a group would get, from the times at which a node of the group returned with a change.
 	// LogEntry is the newest entry of the log at the last of these times.

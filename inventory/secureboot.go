@@ -6,7 +6,7 @@ const (
 	ChainIPXE = "ipxe" // the signed iPXE of the heads, and the shim of the osimage for the kernel
 )
 
-// SignedBoot has the signed boot loaders of an image version, and the findings of the pack about Secure Boot. The zero value belongs
+// SignedBoot has the signed boot loaders of an image version, and the findings of the build about Secure Boot. The zero value belongs
 // to a version of an earlier format.
 type SignedBoot struct {
 	Arch       string   `json:"arch,omitempty"` // of the files, as in the names of UEFI: x64 or aa64

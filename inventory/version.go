@@ -12,17 +12,17 @@ import (
 // minVersionPrefix is the number of digits that an abbreviated ID of a version needs.
 const minVersionPrefix = 4
 
-// IsWithdrawn reports whether a rollback has withdrawn the version with the ID.
-func (o OSImageSettings) IsWithdrawn(id string) bool {
-	return o.Withdrawn != "" && slices.Contains(strings.Split(o.Withdrawn, ","), id)
+// IsRolledBack reports whether the version with the ID is rolled back.
+func (o OSImageSettings) IsRolledBack(id string) bool {
+	return o.RolledBack != "" && slices.Contains(strings.Split(o.RolledBack, ","), id)
 }
 
 // canBoot reports whether a version of the osimage is fit for nodes without a pin.
 func (o *OSImage) canBoot(v *ImageVersion) bool {
-	return v.Image == o.ID && v.Ready && !o.IsWithdrawn(v.ID)
+	return v.Image == o.ID && v.Ready && !o.IsRolledBack(v.ID)
 }
 
-// newestFirst orders versions by their last pack.
+// newestFirst orders versions by their last build.
 func newestFirst(a, b *ImageVersion) int {
 	return cmp.Or(b.Compare(a), strings.Compare(b.ID, a.ID))
 }
@@ -65,11 +65,11 @@ func (inv *Inventory) Pinned(p Pin, image ID) (*ImageVersion, error) {
 		p.Object, p.Name, p.Version, name, why)
 }
 
-// WantedVersion returns the version for the next installation of a node in the group. This is the [Inventory.TargetVersion], unless
+// TargetVersion returns the version for the next installation of a node in the group. This is the [Inventory.IntendedVersion], unless
 // that version has failed: then only its canaries and the nodes with a pin get it, and the others get the last good version.
 // A node that a rollout restarts gets the version of the rollout.
-func (inv *Inventory) WantedVersion(g *Group, n *Node) (*ImageVersion, error) {
-	v, err := inv.TargetVersion(g, n)
+func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
+	v, err := inv.IntendedVersion(g, n)
 	if _, isPinned := PinOf(g, n); isPinned {
 		return v, err
 	}
@@ -85,10 +85,10 @@ func (inv *Inventory) WantedVersion(g *Group, n *Node) (*ImageVersion, error) {
 	return inv.inPlaceOf(v, g.ID), nil
 }
 
-// TargetVersion returns the version that a node in the group is to run: the pin of the node, the pin of the group, or the newest
+// IntendedVersion returns the version that a node in the group is to run: the pin of the node, the pin of the group, or the newest
 // version of the osimage, which must be promoted if the osimage is staged. Without a node, the result is that of nodes without a pin.
 // The error says why no version can boot. A pin never falls back to a different version.
-func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
+func (inv *Inventory) IntendedVersion(g *Group, n *Node) (*ImageVersion, error) {
 	image, ok := inv.OSImageByID(g.OSImage)
 	if !ok {
 		return nil, Errorf(KindRefused, tGroup, g.Name, "group '%[1]s' has no osimage: luna group set %[1]s osimage=IMAGE", g.Name)
@@ -114,10 +114,10 @@ func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
 	} else if ok {
 		return refuse("osimage '%[1]s' has no promoted version for group '%[2]s': luna osimage promote %[1]s", image.Name, g.Name)
 	}
-	held, withdrawn := 0, ""
+	held, rolledBack := 0, ""
 	for _, v := range inv.SortedVersions(image.ID) {
-		if image.IsWithdrawn(v.ID) {
-			withdrawn = cmp.Or(withdrawn, v.ID)
+		if image.IsRolledBack(v.ID) {
+			rolledBack = cmp.Or(rolledBack, v.ID)
 		} else {
 			held = max(held, len(v.Holders))
 		}
@@ -125,8 +125,8 @@ func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
 	switch {
 	case held > 0:
 		return refuse("osimage '%s' is built and cannot be booted yet: %d of %d heads have fetched it", image.Name, held, inv.Replicas())
-	case withdrawn != "":
-		return refuse("all versions of osimage '%[1]s' are rolled back: build from a changed image directory, or run luna osimage rollback %[1]s --to %[2]s", image.Name, withdrawn)
+	case rolledBack != "":
+		return refuse("all versions of osimage '%[1]s' are rolled back: build from a changed image directory, or run luna osimage rollback %[1]s --to %[2]s", image.Name, rolledBack)
 	}
 	return refuse("osimage '%[1]s' is not built: luna osimage build %[1]s", image.Name)
 }

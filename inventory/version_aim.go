@@ -17,7 +17,7 @@ type KeptVersion struct {
 	Draft bool `json:"draft,omitempty" doc:"the version was not promoted for the group when the rollout last asked"`
 }
 
-// Aiming returns the inventory as a rollout sees it: [Inventory.TargetVersion] and [Inventory.WantedVersion] return what a node gets
+// Aiming returns the inventory as a rollout sees it: [Inventory.IntendedVersion] and [Inventory.TargetVersion] return what a node gets
 // from a turn of this rollout.
 func (inv *Inventory) Aiming(a Aim) *Inventory {
 	view := *inv
@@ -52,7 +52,7 @@ func (inv *Inventory) KeptVersion(g *Group) (_ *ImageVersion, recalled string) {
 	if !exists || v.Image != g.OSImage {
 		return nil, "the osimage of group '" + g.Name + "' has no version '" + shorten(id) + "'"
 	}
-	if present, _ := inv.Aiming(Aim{}).TargetVersion(g, nil); present != v && !inv.AwaitsCanary(v, g) {
+	if present, _ := inv.Aiming(Aim{}).IntendedVersion(g, nil); present != v && !inv.AwaitsCanary(v, g) {
 		return nil, "version " + id + " is not a draft for group '" + g.Name + "': to go back, roll back or pin the version"
 	}
 	return inv.stillWanted(KeptVersion{GroupVersion{g.ID, id}, true}, g)
@@ -62,7 +62,7 @@ func (inv *Inventory) stillWanted(kept KeptVersion, g *Group) (_ *ImageVersion, 
 	v, exists := inv.Version(kept.Version)
 	o, hasImage := inv.OSImageByID(g.OSImage)
 	switch {
-	case hasImage && o.IsWithdrawn(kept.Version):
+	case hasImage && o.IsRolledBack(kept.Version):
 		return nil, "version " + kept.Version + " has been rolled back"
 	case !exists || !hasImage || !o.canBoot(v):
 		return nil, "group '" + g.Name + "' can no longer boot version " + kept.Version

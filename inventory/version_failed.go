@@ -5,7 +5,7 @@ import "slices"
 // This file selects the version that nodes boot in place of a failed version. The state machine uses these functions, so a different
 // result needs a new format. Package rollout/canary decides which failures count against a version.
 
-// NewestVersion returns the newest version of an osimage that enough heads hold, and that is not withdrawn.
+// NewestVersion returns the newest version of an osimage that enough heads hold, and that is not rolled back.
 func (inv *Inventory) NewestVersion(image ID) (*ImageVersion, bool) {
 	return inv.newest(image, anyVersion)
 }
@@ -65,9 +65,9 @@ func (inv *Inventory) offered(o *OSImage, group ID, condition func(*ImageVersion
 func (inv *Inventory) newest(image ID, condition func(*ImageVersion) bool) (newest *ImageVersion, ok bool) {
 	o, exists := inv.OSImageByID(image)
 	for v := range inv.VersionsOf(image) {
-		isWithdrawn := exists && o.IsWithdrawn(v.ID)
+		isRolledBack := exists && o.IsRolledBack(v.ID)
 		isNewer := newest == nil || newestFirst(v, newest) < 0
-		if v.Ready && !isWithdrawn && isNewer && condition(v) {
+		if v.Ready && !isRolledBack && isNewer && condition(v) {
 			newest = v
 		}
 	}
@@ -88,7 +88,7 @@ func (inv *Inventory) triesVersion(node ID, version string) bool {
 }
 
 func hasRun(v *ImageVersion, p Proof) bool {
-	return v.HasRun || slices.ContainsFunc(p.Trials, func(t Trial) bool { return t.Returned })
+	return v.HasRun || slices.ContainsFunc(p.Trials, func(t Trial) bool { return t.BackAndHealthy })
 }
 
 // HasFailed reports whether a failure counts against the version in a group. With the group 0, the failure must count in all groups.

@@ -11,20 +11,20 @@ func (v *ImageVersion) Compare(other *ImageVersion) int {
 	return cmp.Or(cmp.Compare(v.Serial, other.Serial), v.Created.Compare(other.Created))
 }
 
-// Mark names a version at its place in the order. A pack that returns to an earlier ID is a change, and has a new mark.
+// Mark names a version at its place in the order. A build that returns to an earlier ID is a change, and has a new mark.
 func (v *ImageVersion) Mark() string { return fmt.Sprintf("%s/%d", v.ID, v.Serial) }
 
-// NewestVersion returns the newest version of an osimage that no rollback has withdrawn.
+// NewestVersion returns the newest version of an osimage that is not rolled back.
 func NewestVersion(inv *Inventory, o *OSImage) (*ImageVersion, bool) {
 	for _, v := range inv.SortedVersions(o.ID) {
-		if !o.IsWithdrawn(v.ID) {
+		if !o.IsRolledBack(v.ID) {
 			return v, true
 		}
 	}
 	return nil, false
 }
 
-// NextSerial returns the serial that the version with the ID gets if it is published now. A repetition of the last pack keeps its
+// NextSerial returns the serial that the version with the ID gets if it is published now. A repetition of the last build keeps its
 // serial. The state machine uses this rule, so a change needs a new format.
 func NextSerial(inv *Inventory, o *OSImage, id string) uint64 {
 	versions := inv.SortedVersions(o.ID)
@@ -37,7 +37,7 @@ func NextSerial(inv *Inventory, o *OSImage, id string) uint64 {
 	return versions[0].Serial + 1
 }
 
-// CheckFollows refuses a pack if the newest version has changed since its start. The state machine uses this rule, so a change
+// CheckFollows refuses a build if the newest version has changed since its start. The state machine uses this rule, so a change
 // needs a new format.
 func (c PublishVersion) CheckFollows(inv *Inventory) error {
 	o, ok := inv.OSImage(c.OSImage)

@@ -15,8 +15,8 @@ type Promotion struct {
 type PromoteVersion struct {
 	OSImage string `json:"osimage"`
 	Promotion
-	// Withdrawn replaces the field of the osimage, if a rollback needs the promotion.
-	Withdrawn *string `json:"withdrawn,omitempty"`
+	// RolledBack replaces the field of the osimage, if a rollback needs the promotion.
+	RolledBack *string `json:"withdrawn,omitempty"`
 }
 
 func (c PromoteVersion) Validate() error { return nil }

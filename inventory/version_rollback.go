@@ -6,11 +6,11 @@ import (
 )
 
 // Rollback is a change of the boot version of an osimage. Its stored result is the field withdrawn of the osimage. So a later
-// pack takes effect as usual, and an undo reverts the rollback.
+// build takes effect as usual, and an undo reverts the rollback.
 type Rollback struct {
-	Image     *OSImage
-	To        *ImageVersion // the boot version after the rollback
-	Withdrawn []string      // IDs of the newer versions that are not withdrawn yet
+	Image      *OSImage
+	To         *ImageVersion // the boot version after the rollback
+	RolledBack []string      // IDs of the newer versions that are not rolled back yet
 
 	promotion *Promotion // for the groups of a staged osimage that would not get To
 }
@@ -39,8 +39,8 @@ func RollbackOf(inv *Inventory, osimage, to string) (Rollback, error) {
 	}
 	r := Rollback{Image: image, To: versions[at]}
 	for _, v := range versions[:at] {
-		if !image.IsWithdrawn(v.ID) {
-			r.Withdrawn = append(r.Withdrawn, v.ID)
+		if !image.IsRolledBack(v.ID) {
+			r.RolledBack = append(r.RolledBack, v.ID)
 		}
 	}
 	if image.Staged {
@@ -53,7 +53,7 @@ func RollbackOf(inv *Inventory, osimage, to string) (Rollback, error) {
 // unless it has none, or the administrator has named a version that was never promoted.
 func (r Rollback) missingPromotion(inv *Inventory, isNamed bool) *Promotion {
 	after := *r.Image
-	after.Withdrawn = r.withdrawn()
+	after.RolledBack = r.rolledBack()
 	isChosen := isNamed && !slices.Contains(inv.PromotedVersions(r.Image, 0), r.To)
 	var needy []ID
 	for _, group := range append(inv.OtherGroups(after.ID), 0) {
@@ -72,7 +72,7 @@ func (r Rollback) missingPromotion(inv *Inventory, isNamed bool) *Promotion {
 // previousVersion returns the ID of the version that is to replace the newest version. It skips failed versions, and prefers one that
 // has run.
 func previousVersion(inv *Inventory, image *OSImage) (string, error) {
-	versions := slices.DeleteFunc(inv.SortedVersions(image.ID), func(v *ImageVersion) bool { return image.IsWithdrawn(v.ID) })
+	versions := slices.DeleteFunc(inv.SortedVersions(image.ID), func(v *ImageVersion) bool { return image.IsRolledBack(v.ID) })
 	promoted := inv.PromotedVersions(image, 0)
 	isUntried := func(v *ImageVersion) bool { return !slices.Contains(promoted, v) && inv.Proof(v.ID).Trials == nil }
 	for image.Staged && len(versions) > 2 && isUntried(versions[0]) { // no node has got this draft, so the administrator means an older version
@@ -100,16 +100,16 @@ func previousVersion(inv *Inventory, image *OSImage) (string, error) {
 	return "", Errorf(KindRefused, tOSImage, image.Name, "all earlier versions of osimage '%[1]s' have failed on their canaries: build a corrected version, or name a version with --to", image.Name)
 }
 
-// withdrawn returns the field withdrawn of the osimage after the rollback.
-func (r Rollback) withdrawn() string {
-	ids := strings.FieldsFunc(r.Image.Withdrawn, func(c rune) bool { return c == ',' })
-	ids = slices.DeleteFunc(append(ids, r.Withdrawn...), func(id string) bool { return id == r.To.ID })
+// rolledBack returns the field withdrawn of the osimage after the rollback.
+func (r Rollback) rolledBack() string {
+	ids := strings.FieldsFunc(r.Image.RolledBack, func(c rune) bool { return c == ',' })
+	ids = slices.DeleteFunc(append(ids, r.RolledBack...), func(id string) bool { return id == r.To.ID })
 	return strings.Join(ids, ",")
 }
 
 // Command returns the change of the field withdrawn.
 func (r Rollback) Command() Apply {
-	p := Given(OSImageSettings{Withdrawn: r.withdrawn()}, "withdrawn")
+	p := Given(OSImageSettings{RolledBack: r.rolledBack()}, "withdrawn")
 	return Apply{Document: Document{Luna: DocumentVersion, OSImages: Objects[OSImageSettings]{r.Image.Name: p}}, Mode: ModeChange}
 }
 
@@ -118,5 +118,5 @@ func (r Rollback) Change() Command {
 	if r.promotion == nil {
 		return r.Command()
 	}
-	return PromoteVersion{OSImage: r.Image.Name, Promotion: *r.promotion, Withdrawn: new(r.withdrawn())}
+	return PromoteVersion{OSImage: r.Image.Name, Promotion: *r.promotion, RolledBack: new(r.rolledBack())}
 }

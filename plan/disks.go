@@ -5,38 +5,38 @@ import (
 	"slices"
 )
 
-// Disks are the declared disks of a node.
+// Disks are the disk layout of a node.
 type Disks struct {
 	Sets []DiskSet `json:"sets"`
 	// Owner names the cluster and the node. The installer marks the disks with a hash of Owner.
 	Owner string `json:"owner"`
 	// Tools lists what the image has of the constants Tool... Nil: unknown.
 	Tools []string `json:"tools,omitempty"`
-	// Order is the number of the pending order, or 0. A later order has a higher number.
-	Order uint64 `json:"order,omitempty"`
-	// Wipe permits the erasure of data that Luna did not write for this node. EraseKept erases the kept file systems.
-	Wipe      bool `json:"wipe,omitempty"`
-	EraseKept bool `json:"erase_kept,omitempty"`
-	// Used is set after an earlier installation with declared disks. Kept file systems may exist then.
+	// Request is the number of the pending request, or 0. A later request has a higher number.
+	Request uint64 `json:"order,omitempty"`
+	// Wipe permits the erasure of data that Luna did not write for this node. ErasePreserved erases the preserved file systems.
+	Wipe           bool `json:"wipe,omitempty"`
+	ErasePreserved bool `json:"erase_kept,omitempty"`
+	// Used is set after an earlier installation with a disk layout. Preserved file systems may exist then.
 	Used bool `json:"used,omitempty"`
 	// Installed means that the disks have a finished installation, which the installer must not replace.
 	Installed bool `json:"installed,omitempty"`
 	// Run is the run of the installer whose report the heads have stored last: see Report.Run.
 	Run string `json:"run,omitempty"`
 
-	// Erase has the mount points of single kept file systems that the order erases.
+	// Erase has the mount points of single preserved file systems that the request erases.
 	Erase []string `json:"erase,omitempty"`
-	// Adopt gives the node the partitions of another node or cluster. With KeepSystem, the order replaces no finished installation.
+	// Adopt gives the node the partitions of another node or cluster. With KeepSystem, the request replaces no finished installation.
 	Adopt      bool `json:"adopt,omitempty"`
 	KeepSystem bool `json:"keep_system,omitempty"`
 	// Moved means that the last installation ran on a machine with another MAC address.
 	Moved bool `json:"moved,omitempty"`
-	// Guarded means that the disks may have a finished installation, and that no order replaces the installation.
+	// Guarded means that the disks may have a finished installation, and that no request replaces the installation.
 	Guarded bool `json:"guarded,omitempty"`
-	// Doubtful means that an earlier run may have carried out the order, because its result has not arrived.
+	// Doubtful means that an earlier run may have carried out the request, because its result has not arrived.
 	Doubtful bool `json:"doubtful,omitempty"`
 
-	// EraseOthers erases the kept file systems of other nodes and clusters, and none of this node.
+	// EraseOthers erases the preserved file systems of other nodes and clusters, and none of this node.
 	EraseOthers bool `json:"erase_others,omitempty"`
 }
 
@@ -70,12 +70,12 @@ type Volume struct {
 	Mount      string `json:"mount,omitempty"` // "": swap
 	FileSystem string `json:"filesystem"`      // ext4, xfs or Swap
 	// Size is in bytes, and Percent is a part of the disk. Without both, the partition takes the remaining space.
-	Size    int64  `json:"size,omitempty"`
-	Percent int    `json:"percent,omitempty"`
-	RAID    string `json:"raid,omitempty"`    // "", RAID0 or RAID1
-	Options string `json:"options,omitempty"` // of the mount
-	Mode    string `json:"mode,omitempty"`    // octal permissions of the top directory of a new file system
-	Keep    bool   `json:"keep,omitempty"`
+	Size     int64  `json:"size,omitempty"`
+	Percent  int    `json:"percent,omitempty"`
+	RAID     string `json:"raid,omitempty"`    // "", RAID0 or RAID1
+	Options  string `json:"options,omitempty"` // of the mount
+	Mode     string `json:"mode,omitempty"`    // octal permissions of the top directory of a new file system
+	Preserve bool   `json:"keep,omitempty"`
 }
 
 // Values of the fields of Volume.
@@ -93,7 +93,7 @@ func (s DiskSet) HasRoot() bool {
 // TakesRest reports whether the set has no count and no match. Such a set takes all remaining local disks.
 func (s DiskSet) TakesRest() bool { return s.Count == 0 && reflect.ValueOf(s.Match).IsZero() }
 
-// The parts of an image that declared disks can need, in addition to the programs mkfs.TYPE, mkswap, mdadm and blkid.
+// The parts of an image that disk layouts can need, in addition to the programs mkfs.TYPE, mkswap, mdadm and blkid.
 const (
 	ToolGRUBBIOS = "GRUB for BIOS"
 	ToolGRUBUEFI = "GRUB for UEFI"
@@ -128,8 +128,8 @@ var DiskPackages = map[string]string{
 	ToolShim:     "shim-signed and grub-efi-ARCH-signed on Debian, shim-ARCH on RHEL with dnf install or dnf reinstall, shim on SUSE",
 }
 
-// DisksReport is a part of the report of a success with declared disks.
+// DisksReport is a part of the report of a success with a disk layout.
 type DisksReport struct {
-	Order uint64 `json:"order,omitempty"` // the last order that was carried out
-	Root  bool   `json:"root,omitempty"`  // the disks have the root file system and a boot loader
+	Request uint64 `json:"order,omitempty"` // the last request that was carried out
+	Root    bool   `json:"root,omitempty"`  // the disks have the root file system and a boot loader
 }

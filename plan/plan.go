@@ -43,7 +43,7 @@ type Plan struct {
 	// CompressedRoot has the files of Root as a squashfs. If it is not nil, the node mounts the squashfs under a tmpfs, and
 	// does not need Root.
 	CompressedRoot *Artifact `json:"compressed_root,omitempty"`
-	// Disks are the declared disks. Nil: the installer touches no disk.
+	// Disks are the disk layout. Nil: the installer touches no disk.
 	Disks *Disks `json:"disks,omitempty"`
 	// DefaultPostScript means that PostScript does not run, because the installer does the same work.
 	DefaultPostScript bool `json:"default_postscript,omitempty"`
@@ -62,7 +62,7 @@ type Plan struct {
 const (
 	RootTmpfs  = "tmpfs"  // the installer mounts a tmpfs
 	RootScript = "script" // the partscript mounts the root file system
-	RootDisk   = "disk"   // the root file system is one of the declared disks
+	RootDisk   = "disk"   // the root file system is one of the disk layout
 	// RootCompressed is only a value of groups. Their plans have RootTmpfs and a CompressedRoot.
 	RootCompressed = "compressed"
 )

@@ -22,7 +22,7 @@ type Report struct {
 	BMCVLAN *int `json:"bmc_vlan,omitempty"`
 	// Hardware is only in the reports of a success, of a failure and of a changed CPU.
 	Hardware *Hardware `json:"hardware,omitempty"`
-	// Disks is only in the report of a success with declared disks, and of StageFound.
+	// Disks is only in the report of a success with a disk layout, and of StageFound.
 	Disks *DisksReport `json:"disks,omitempty"`
 
 	// Run is a random name of a run of the installer, and Number counts the reports of the run from 1. Heads may
@@ -41,7 +41,7 @@ const (
 	StageRequest    = "install.request"
 	StagePreScript  = "install.prescript"
 	StageSetupBMC   = "install.setupbmc"   // only if the plan has a BMC
-	StageCheckDisks = "install.checkdisks" // only if the plan has declared disks, or as a refusal of the machine
+	StageCheckDisks = "install.checkdisks" // only if the plan has a disk layout, or as a refusal of the machine
 	StageFound      = "install.found"      // the disks have a finished installation, so the machine restarts without the following stages
 	StagePartScript = "install.partscript"
 	StageDownload   = "install.download"

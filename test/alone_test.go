@@ -14,7 +14,7 @@ import (
 )
 
 // TestSingleHead verifies that a single head provides every service: initialization, DHCP, image
-// packing and node installation. The agent gets the settings from a configuration file only.
+// building and node installation. The agent gets the settings from a configuration file only.
 func TestSingleHead(t *testing.T) {
 	s := newSite(t, "alone", 0)
 	ctx := labtest.Context(t, 10*time.Minute)

@@ -239,7 +239,7 @@ func rejoin(t *testing.T, s *site.Site, target *site.Head, command string) {
 }
 
 // TestHeadKilledWhileWritingImage verifies that a head never uses an incomplete image file after
-// SIGKILL, neither while packing nor while downloading the image.
+// SIGKILL, neither while building nor while downloading the image.
 func TestHeadKilledWhileWritingImage(t *testing.T) {
 	s := newMesh(t, "halfwritten", 3)
 	h := s.Heads
@@ -249,7 +249,7 @@ func TestHeadKilledWhileWritingImage(t *testing.T) {
 	addGroup(t, h[0], tree)
 	incomplete := 0
 	for i := range 6 {
-		target := h[i%2] // alternate between the packing head and a downloading head
+		target := h[i%2] // alternate between the building head and a downloading head
 		shell(t, tree, "head -c 96M /dev/urandom >incompressible")
 		artifacts := filepath.Join(target.Dir(), "artifacts", "*")
 		older, _ := filepath.Glob(artifacts) // the pattern is valid

@@ -242,7 +242,7 @@ func TestFailingDisk(t *testing.T) {
 	addGroup(t, failing, tree)
 	luna(t, failing, "node", "add", "-g", "compute", "-n", "node001")
 
-	t.Run("FullDuringPack", func(t *testing.T) { testFullDuringPack(t, s, d, failing) })
+	t.Run("FullDuringPack", func(t *testing.T) { testFullDuringBuild(t, s, d, failing) })
 	t.Run("FullAtStart", func(t *testing.T) { testFullAtStart(t, s, d, failing) })
 	t.Run("ReadOnlyLeader", func(t *testing.T) { testReadOnlyLeader(t, s, d, failing) })
 }
@@ -255,8 +255,8 @@ func checkAgentRunning(t *testing.T, h *site.Head, pid int) {
 	}
 }
 
-// testFullDuringPack fills the disk while a head packs an image.
-func testFullDuringPack(t *testing.T, s *site.Site, d *testDisk, failing *site.Head) {
+// testFullDuringBuild fills the disk while a head builds an image.
+func testFullDuringBuild(t *testing.T, s *site.Site, d *testDisk, failing *site.Head) {
 	makeLeader(t, s, failing)
 	pid := failing.Agent.Pid()
 	d.fill(t, 24<<10)

@@ -34,19 +34,19 @@ func TestSecureBootOnRAID(t *testing.T) {
 	tree := labtest.Reduced(t, recipe.Tree(t, recipesPage), "nvme", "raid1", "dm_mod", "ext4", "vfat", "nls_ascii", "nls_cp437")
 	d := newUnchangedDistribution(t, tree)
 	luna(t, d.head, "osimage", "change", "compute", "--kernopts", recipeKernOpts+" "+lab.LeanSystem)
-	t.Log(d.pack(t))
+	t.Log(d.build(t))
 	d.onRAIDWithSecureBoot(t, 1)
 }
 
-// TestFirstImage packs the Debian 13 of the manual, and checks the microcode in its initrds. Its dracut must not read
+// TestFirstImage builds the Debian 13 of the manual, and checks the microcode in its initrds. Its dracut must not read
 // the files of an unrelated package.
 func TestFirstImage(t *testing.T) {
 	d := newUnchangedDistribution(t, labtest.FirstImageOf(t, recipesPage, "trixie"))
-	d.packWithoutWarning(t)
+	d.buildWithoutWarning(t)
 	d.checkMicrocode(t)
 	imagetest.Run(t, "chroot", d.tree, "sh", "-ec", `echo exit 1 >/site.conf; cp /bin/true /usr/sbin/new
 		cd /usr/lib/*-linux-gnu; sed s/libanl.so.1/libnew.so.1/ libanl.so.1 >libnew.so.1; ldconfig`)
-	if out := d.pack(t); strings.Count(out, "initrd is up to date") != 2 {
+	if out := d.build(t); strings.Count(out, "initrd is up to date") != 2 {
 		t.Errorf("the second pack builds an initrd:\n%s", out)
 	}
 }
@@ -69,23 +69,23 @@ func TestDistributions(t *testing.T) {
 			t.Fatal("the tree has dracut")
 		}
 		d := newDistribution(t, tree)
-		t.Log(d.pack(t))
+		t.Log(d.build(t))
 		d.diskless(t, 1, lab.BIOS, "")
 	})
 }
 
-// packWithoutWarning packs the osimage with the drivers of common servers.
-func (d distribution) packWithoutWarning(t *testing.T) {
+// buildWithoutWarning builds the osimage with the drivers of common servers.
+func (d distribution) buildWithoutWarning(t *testing.T) {
 	t.Helper()
 	luna(t, d.head, "osimage", "change", "compute", "--kernmodules", "ipmi_devintf,ipmi_si,ipmi_msghandler,igb,mlx5_core,ixgbe,virtio_net")
-	if out := d.pack(t); strings.Contains(out, "warning") {
+	if out := d.build(t); strings.Contains(out, "warning") {
 		t.Errorf("the tree of the recipe causes a warning:\n%s", out)
 	}
 }
 
 func bootInEveryWay(t *testing.T, tree string) {
 	d := newDistribution(t, tree)
-	d.packWithoutWarning(t)
+	d.buildWithoutWarning(t)
 	number := 0
 	cell := func(name string, run func(t *testing.T, number int)) {
 		number++
@@ -132,8 +132,8 @@ func newUnchangedDistribution(t *testing.T, tree string) distribution {
 	return d
 }
 
-// pack packs the osimage, and returns all messages.
-func (d distribution) pack(t *testing.T) string {
+// build builds the osimage, and returns all messages.
+func (d distribution) build(t *testing.T) string {
 	t.Helper()
 	start := time.Now()
 	out, err := d.head.Command(t.Context(), filepath.Join(d.site.Bin, "luna"), "--server", "unix://"+d.head.Socket(), "osimage", "pack", "compute").CombinedOutput()
@@ -228,7 +228,7 @@ func (d distribution) onDisk(t *testing.T, number int, firmware lab.Firmware) (r
 	return d.bootFromDisk(ctx, t, number, config, mounted)
 }
 
-// onRAIDWithSecureBoot installs a node on two declared disks, cuts the power, and boots the node from its disks. The firmware has
+// onRAIDWithSecureBoot installs a node on two disks, cuts the power, and boots the node from its disks. The firmware has
 // only the keys of Microsoft.
 func (d distribution) onRAIDWithSecureBoot(t *testing.T, number int) {
 	ctx := labtest.Context(t, cellTimeout)

@@ -21,7 +21,7 @@ import (
 func TestHardware(t *testing.T) {
 	soak.Only(t, "three emulated machines need minutes")
 	d := newDistribution(t, labtest.Recipe{Suite: "trixie", Disk: true}.Tree(t, recipesPage))
-	d.pack(t)
+	d.build(t)
 	ctx := labtest.Context(t, cellTimeout)
 	luna(t, d.head, "group", "add", "compute", "-o", "compute", "-N", "cluster")
 	for n := 1; n <= 3; n++ {

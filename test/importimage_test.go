@@ -208,7 +208,7 @@ func (s importSite) lchroot(t *testing.T, h *site.Head, script string) {
 	}
 }
 
-// lostHead verifies that another head recreates, changes and packs the tree.
+// lostHead verifies that another head recreates, changes and builds the tree.
 func (s importSite) lostHead(t *testing.T) {
 	h1, h2, h3 := s.Heads[0], s.Heads[1], s.Heads[2]
 	shell(t, s.tree, "rm -r odd\n"+specialDirectory)
@@ -290,7 +290,7 @@ func bootImported(t *testing.T, source string) string {
 	return out
 }
 
-// BenchmarkImportImage imports an image of 5 GB from docker-registry without a pack, and lets skopeo and umoci do the same.
+// BenchmarkImportImage imports an image of 5 GB from docker-registry without a build, and lets skopeo and umoci do the same.
 // The image has copies of a Debian tree, in five layers.
 func BenchmarkImportImage(b *testing.B) {
 	const size, layers, maxMemory = 5e9, 5, 300e6

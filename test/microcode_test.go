@@ -90,7 +90,7 @@ func TestChangedCPU(t *testing.T) {
 	soak.Only(t, "five boots of an emulated machine need minutes")
 	const xeon, restart, starts = "intel-06-ad-01-00", "the CPU has changed", "the operating system starts"
 	d := newDistribution(t, labtest.Recipe{Suite: "trixie", Disk: true}.Tree(t, recipesPage))
-	d.pack(t)
+	d.build(t)
 	ctx := labtest.Context(t, cellTimeout)
 	config := d.addNode(t, 1, lab.BIOS, "", "")
 	event := regexp.MustCompile(`Kernel command line: .* luna\.heads=|has microcode: \w+\.bin;|Initramfs unpacking failed|` + restart + "|" + starts)

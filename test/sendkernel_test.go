@@ -69,7 +69,7 @@ func BenchmarkSendKernel(b *testing.B) {
 	}
 }
 
-// kernelSite is a head with a packed osimage and with nginx, and nodes that have their addresses.
+// kernelSite is a head with a built osimage and with nginx, and nodes that have their addresses.
 type kernelSite struct {
 	head    *site.Head
 	url     string // of the boot files on the head

@@ -167,7 +167,7 @@ func TestTorrentInterfaceOfMachine(t *testing.T) {
 	ctx := labtest.Context(t, cellTimeout)
 	d := newDistribution(t, labtest.Recipe{Suite: "trixie", Disk: true}.Tree(t, recipesPage))
 	scriptOn(ctx, t, d.head.Host, "ip address add 10.40.0.254/24 dev eth0")
-	d.pack(t)
+	d.build(t)
 	config := d.addNode(t, 1, lab.BIOS, "", "")
 	config.SecondCard = true
 	for _, command := range []string{

@@ -18,7 +18,7 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// sharedWire is a cluster whose heads have an address of the network "cluster" and one of a network for BMCs on one device.
+// sharedSegment is a cluster whose heads have an address of the network "cluster" and one of a network for BMCs on one device.
 type sharedWire struct {
 	*site.Site
 	bmc *lab.Node // the BMC of node001
@@ -99,7 +99,7 @@ func TestSharedWire(t *testing.T) {
 	stranger, err := s.Lab.Node(ctx, lab.NodeConfig{Name: "stranger"})
 	must(t, err)
 	luna(t, h, "node", "set", "node001", "mac="+node.MAC().String())
-	luna(t, h, "group", "set", "compute", "BOOTIF.params=CONNECTED_MODE=yes") // before the first pack, the format is unknown
+	luna(t, h, "group", "set", "compute", "BOOTIF.params=CONNECTED_MODE=yes") // before the first build, the format is unknown
 	luna(t, h, "osimage", "pack", "compute", "--copy_boot")
 
 	if found := diagnose(ctx, t, h, 1); len(found.Problems) != 1 || found.Problems[0].Problem != "the machines of network bmc do not get their own addresses" {

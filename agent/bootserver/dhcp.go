@@ -28,13 +28,13 @@ func (s *Server) addDHCP(wanted map[service]func() (runner, error), h *boot.Hand
 	})
 	for name, own := range map[string][]netip.Addr{"DHCP on ": four, "DHCPv6 on ": six} {
 		if len(own) > 0 {
-			key := service{name: name + d.name, device: d, wire: fmt.Sprint(own, hasDHCPv6)}
+			key := service{name: name + d.name, device: d, segment: fmt.Sprint(own, hasDHCPv6)}
 			wanted[key] = func() (runner, error) { return s.openDHCP(d.name, own, hasDHCPv6) }
 		}
 	}
 	if hasDHCPv6 && s.firstScriptByTFTP() {
 		group := boot.AllServers.WithZone(d.name)
-		wanted[service{name: "TFTP on " + group.String(), device: d, wire: fmt.Sprint(six)}] = func() (runner, error) {
+		wanted[service{name: "TFTP on " + group.String(), device: d, segment: fmt.Sprint(six)}] = func() (runner, error) {
 			return s.openTFTP(h, group, func() bool { return slices.ContainsFunc(six, s.answersAt) })
 		}
 	}

@@ -116,7 +116,7 @@ func (l *loaders) signedWarnings(inv *inventory.Inventory) (list []finding.Warni
 			continue
 		}
 		has := installed.HasSigned("x64") || installed.HasSigned("aa64")
-		if v, err := inv.WantedVersion(g, nil); err == nil && v.SecureBoot.Arch != "" {
+		if v, err := inv.TargetVersion(g, nil); err == nil && v.SecureBoot.Arch != "" {
 			has = installed.HasSigned(v.SecureBoot.Arch)
 		}
 		if !has {

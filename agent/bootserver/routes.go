@@ -24,7 +24,7 @@ const (
 	routePause = 500 * time.Millisecond
 )
 
-// hostRoute leads to one machine on the wire of a device.
+// hostRoute leads to one machine on the segment of a device.
 type hostRoute struct {
 	to     netip.Addr
 	from   netip.Addr

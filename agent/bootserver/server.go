@@ -149,10 +149,10 @@ func (s *Server) findLoaders() {
 // service identifies a running service. After a change of the address or the device, the old service is
 // stopped and a new service is started.
 type service struct {
-	name   string // for people
-	addr   netip.Addr
-	device device // of DHCP
-	wire   string // of DHCP: the addresses of the head on the device
+	name    string // for people
+	addr    netip.Addr
+	device  device // of DHCP
+	segment string // of DHCP: the addresses of the head on the device
 }
 
 // device is a network device. Sockets do not follow a device after a deletion and a new creation with the same

@@ -30,7 +30,7 @@ type Test struct {
 	api.TestOptions
 }
 
-// Check returns the reasons against a test that are known before a pack.
+// Check returns the reasons against a test that are known before a build.
 func (t Test) Check() error {
 	if err := t.checkOptions(); err != nil {
 		return inventory.Errorf(inventory.KindInvalid, "osimage", t.OSImage.Name, "%v", err)

@@ -197,7 +197,7 @@ func fstabChecks(f facts) (checks []api.TestCheck) {
 func (r *run) checkKernel(f facts) {
 	inv := r.head.view()
 	g, _ := inv.GroupByID(r.node.Group)
-	if v, err := inv.WantedVersion(g, r.node); err == nil {
+	if v, err := inv.TargetVersion(g, r.node); err == nil {
 		r.add(expect("kernel", f.text("kernel"), v.KernVer))
 	}
 	wanted := inv.KernelOptions(g, r.node)

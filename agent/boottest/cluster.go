@@ -127,10 +127,10 @@ func (c *cluster) copyCluster(head netip.Addr) {
 	c.tx.Put(&own)
 }
 
-// copyNode copies the node with its group and its version. The node has no pin, and no order for its next boot.
+// copyNode copies the node with its group and its version. The node has no pin, and no request for its next boot.
 func (c *cluster) copyNode(v inventory.ImageVersion, h hardware) {
 	image := c.image
-	image.Withdrawn = ""
+	image.RolledBack = ""
 	image.Staged = false
 	image.KernOpts = withoutConsole(image.KernOpts)
 	c.tx.Put(&image)

@@ -49,22 +49,22 @@ func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions)
 	h.UEFI = o.Firmware != api.FirmwareBIOS && (o.Firmware != "" || needsUEFI)
 	h.SecureBoot = h.UEFI && g.Chain() != "" && o.Firmware != api.FirmwareInsecure
 
-	tree := v.UnpackedSize + v.UnpackedSize/4
+	imageDir := v.UnpackedSize + v.UnpackedSize/4
 	h.addScriptDisks(scripts)
 	scriptWritesRoot := root == plan.RootScript && !strings.Contains(work.Part, "tmpfs")
 	if root == plan.RootScript && h.Disks == nil { // the script may search its disk
 		h.addScriptDisks("/dev/sda")
 	}
 	sets, _ := method.DiskSets(g.GroupSettings)
-	h.addDeclaredDisks(sets, tree+v.Root.Size)
+	h.addDiskLayout(sets, imageDir+v.Root.Size)
 	memory := gib + 4*v.Initrd.Size
 	switch {
 	case method.IsCompressed(&g, &v):
 		memory += v.CompressedRoot.Size
 	case scriptWritesRoot:
-		h.written = int64(len(h.Disks)) * (tree + v.Root.Size)
+		h.written = int64(len(h.Disks)) * (imageDir + v.Root.Size)
 	case root != plan.RootDisk:
-		memory += tree + v.Root.Size
+		memory += imageDir + v.Root.Size
 	}
 	h.MemoryMiB = cmp.Or(o.MemoryMiB, int((memory/mib+255)/256*256))
 	switch {
@@ -93,9 +93,9 @@ func (h *hardware) addScriptDisks(scripts string) {
 	}
 }
 
-// addDeclaredDisks adds one or two disks for each set, and a layout that selects these disks. No partition is much larger than
+// addDiskLayout adds one or two disks for each set, and a layout that selects these disks. No partition is much larger than
 // the image, because the first copy of a large RAID would take hours.
-func (h *hardware) addDeclaredDisks(sets []plan.DiskSet, image int64) {
+func (h *hardware) addDiskLayout(sets []plan.DiskSet, image int64) {
 	for i, set := range sets {
 		count := max(1, min(set.Count, 2))
 		size := int64(gib)
@@ -126,7 +126,7 @@ func volumeText(v plan.Volume) string {
 			text += fmt.Sprintf(", %s: %q", field[0], field[1])
 		}
 	}
-	if v.Keep {
+	if v.Preserve {
 		text += ", keep: true"
 	}
 	return text + "}"

@@ -29,13 +29,13 @@ const (
 type Draft struct {
 	sources sync.WaitGroup
 
-	mu      sync.Mutex
-	trees   map[string]any // by the name of the file
-	missing map[string]any // reasons, as texts
+	mu        sync.Mutex
+	imageDirs map[string]any // by the name of the file
+	missing   map[string]any // reasons, as texts
 }
 
 // NewDraft returns a draft without files.
-func NewDraft() *Draft { return &Draft{trees: map[string]any{}, missing: map[string]any{}} }
+func NewDraft() *Draft { return &Draft{imageDirs: map[string]any{}, missing: map[string]any{}} }
 
 // Add starts the source of a file.
 func (d *Draft) Add(name string, source func() (any, error)) {
@@ -56,7 +56,7 @@ func (d *Draft) Add(name string, source func() (any, error)) {
 		}
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		d.trees[name] = value
+		d.imageDirs[name] = value
 		delete(d.missing, name)
 	})
 }
@@ -65,8 +65,8 @@ func (d *Draft) Add(name string, source func() (any, error)) {
 func (d *Draft) AddPublic(name string, source func() (any, error)) {
 	d.Add(name, func() (any, error) {
 		value, failed := source()
-		tree, err := redact.Tree(value)
-		return redact.Public(tree), cmp.Or(failed, err)
+		imageDir, err := redact.Tree(value)
+		return redact.Public(imageDir), cmp.Or(failed, err)
 	})
 }
 
@@ -91,7 +91,7 @@ func (d *Draft) NodesOf(states []state.NodeState, selected bool) (names []string
 }
 
 // Wait returns the results when all sources have ended, or when ctx ends.
-func (d *Draft) Wait(ctx context.Context) (trees, missing map[string]any) {
+func (d *Draft) Wait(ctx context.Context) (imageDirs, missing map[string]any) {
 	done := make(chan struct{})
 	go func() {
 		d.sources.Wait()
@@ -103,19 +103,19 @@ func (d *Draft) Wait(ctx context.Context) (trees, missing map[string]any) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return maps.Clone(d.trees), maps.Clone(d.missing)
+	return maps.Clone(d.imageDirs), maps.Clone(d.missing)
 }
 
 // Of formats the results of a draft.
-func Of(trees, missing map[string]any) api.Report {
+func Of(imageDirs, missing map[string]any) api.Report {
 	r := api.Report{Files: map[string]string{}, Missing: map[string]string{}}
 	for name, reason := range missing {
 		r.Missing[name] = fmt.Sprint(reason)
 	}
-	for name, tree := range trees {
-		text, isText := tree.(string)
+	for name, imageDir := range imageDirs {
+		text, isText := imageDir.(string)
 		if !isText {
-			b, _ := json.MarshalIndent(tree, "", " ") // the tree was JSON
+			b, _ := json.MarshalIndent(imageDir, "", " ") // the tree was JSON
 			text = string(b)
 		}
 		if len(text) > maxFile {

@@ -100,7 +100,7 @@ func (h holder) conflict(head string, a netip.Addr) result {
 	return r
 }
 
-// conflicts asks each wire of the local head who has the address of the head, and who has the further addresses of a network.
+// conflicts asks each segment of the local head who has the address of the head, and who has the further addresses of a network.
 func conflicts(ctx context.Context, inv *inventory.Inventory, self *inventory.Head, further func(*inventory.Network) map[netip.Addr]holder) []result {
 	var all results
 	interfaces := identity.Interfaces()
@@ -125,11 +125,11 @@ func isEthernet(device net.Interface) bool {
 	return device.Flags&net.FlagBroadcast != 0 && len(device.HardwareAddr) == 6
 }
 
-// conflictsOn returns the result for one wire, and a further result for each conflict.
+// conflictsOn returns the result for one segment, and a further result for each conflict.
 func conflictsOn(ctx context.Context, device *net.Interface, head string, own netip.Addr, holders map[netip.Addr]holder) []result {
 	addresses := slices.SortedFunc(maps.Keys(holders), netip.Addr.Compare)
 	list := []result{{Test: testConflict, Head: head}}
-	answers, err := askWire(ctx, device, own, addresses)
+	answers, err := askSegment(ctx, device, own, addresses)
 	if err != nil {
 		list[0].Error = err.Error()
 	}
@@ -158,8 +158,8 @@ func conflictsOn(ctx context.Context, device *net.Interface, head string, own ne
 // isFirstIn reports whether no live head with a lower name has an address in a network. One head is enough to ask for all addresses.
 func isFirstIn(inv *inventory.Inventory, n *inventory.Network, self string, alive map[string]bool) bool {
 	for h := range inv.Heads() {
-		_, isOnWire := h.AddressIn(n.Prefix)
-		canAsk := isOnWire && alive[h.Name] && !h.Witness
+		_, isOnSegment := h.AddressIn(n.Prefix)
+		canAsk := isOnSegment && alive[h.Name] && !h.Witness
 		if canAsk && h.Name < self {
 			return false
 		}

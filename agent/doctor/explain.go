@@ -25,7 +25,7 @@ var checks = []struct{ test, title, missing string }{
 	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: check `ip address`, or run `luna network set NETWORK dhcp=yes`"},
 	{testRequests, "DHCP between heads", noPartner},
 	{testRouters, "router advertisements", ""},
-	{testWire, "networks on one wire", ""},
+	{testSegment, "networks on one wire", ""},
 	{testTFTP, "TFTP between heads", noPartner},
 	{testHTTP, "HTTP between heads", noPartner},
 	{testMTU, "MTU", noPartner},
@@ -114,7 +114,7 @@ func describe(r result) api.Finding {
 			setting+" is 0, so the nodes reach nothing behind the head",
 			api.Remedy{Command: "sysctl -w " + setting + "=1", Effect: "on head " + r.Head + ", and permanently in /etc/sysctl.d. Private addresses also need NAT: see docs/networks.md"},
 			api.Remedy{Command: "luna network set " + r.Network + " gateway=ADDRESS", Effect: "or use a router"})
-	case testWire:
+	case testSegment:
 		return finding(fmt.Sprintf("the machines of network %s do not get their own addresses", r.Network),
 			"the network shares its layer-2 segment with a network that has a DHCP range, but has no DHCP itself",
 			api.Remedy{Command: "luna network set " + r.Network + " dhcp=yes", Effect: "answer the known machines of the network"})

@@ -36,7 +36,7 @@ func healthy() (all []result) {
 		add(testDHCP)
 		add(testRouters)
 		add(testInterface)
-		add(testWire)
+		add(testSegment)
 		add(testSTP)
 		add(testClocks)
 		for _, to := range heads {
@@ -80,7 +80,7 @@ func TestExplain(t *testing.T) {
 	}{
 		"healthy": {all: healthy()},
 		"a single head": {
-			all: []result{{Test: testNetmask}, {Test: testRoute}, {Test: testGateway}, {Test: testLimits}, {Test: testRouters}, {Test: testConflict}, {Test: testForwarder}, {Test: testHeads, Head: "h1"}, {Test: testWire, Head: "h1"}, {Test: testDHCP, Head: "h1", Network: "cluster"}, {Test: testInterface, Head: "h1", Network: "cluster", MTU: 1500}, {Test: testSTP, Head: "h1", Network: "cluster"}},
+			all: []result{{Test: testNetmask}, {Test: testRoute}, {Test: testGateway}, {Test: testLimits}, {Test: testRouters}, {Test: testConflict}, {Test: testForwarder}, {Test: testHeads, Head: "h1"}, {Test: testSegment, Head: "h1"}, {Test: testDHCP, Head: "h1", Network: "cluster"}, {Test: testInterface, Head: "h1", Network: "cluster", MTU: 1500}, {Test: testSTP, Head: "h1", Network: "cluster"}},
 			want: []string{
 				"no result: DHCP between heads: " + noPartner,
 				"no result: TFTP between heads: " + noPartner, "no result: HTTP between heads: " + noPartner, "no result: MTU: " + noPartner, "no result: clocks: the check needs two heads that answer",

@@ -63,8 +63,8 @@ func (t neighbourTable) limit(proc fs.FS) (int, error) {
 // addresses counts the addresses of nodes, BMCs and devices that a head reaches without a router.
 func (t neighbourTable) addresses(inv *inventory.Inventory, self *inventory.Head) (count int) {
 	for n := range inv.Networks() {
-		_, isOnWire := self.AddressIn(n.Prefix)
-		if !isOnWire || n.Prefix.Addr().Is6() != t.isIPv6 {
+		_, isOnSegment := self.AddressIn(n.Prefix)
+		if !isOnSegment || n.Prefix.Addr().Is6() != t.isIPv6 {
 			continue
 		}
 		for o := range inv.Owners(n.Prefix.Addr()) {

@@ -15,7 +15,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// multicastConn asks the machines of a wire by IPv6 multicast. It is a packet socket, so it sees their MAC addresses, passes the
+// multicastConn asks the machines of a segment by IPv6 multicast. It is a packet socket, so it sees their MAC addresses, passes the
 // firewall of the head, and needs neither a free port nor entries in the neighbour table.
 type multicastConn struct {
 	*packet.Conn

@@ -23,7 +23,7 @@ const (
 	askRounds = 2
 	// askWait is the time for the answers after each round.
 	askWait = 150 * time.Millisecond
-	// A pause follows each burst of requests, because every machine on the wire receives them.
+	// A pause follows each burst of requests, because every machine on the segment receives them.
 	askBurst, askPause = 50, 10 * time.Millisecond
 	// maxAnswers limits the recorded machines for each address.
 	maxAnswers = 4
@@ -46,8 +46,8 @@ func openResolver(device *net.Interface, from netip.Addr) (resolver, error) {
 	return ndpResolver{conn}, err
 }
 
-// askWire returns the MAC addresses of the other machines that answer for each of the addresses. from is an address of the device.
-func askWire(ctx context.Context, device *net.Interface, from netip.Addr, addresses []netip.Addr) (map[netip.Addr][]inventory.MAC, error) {
+// askSegment returns the MAC addresses of the other machines that answer for each of the addresses. from is an address of the device.
+func askSegment(ctx context.Context, device *net.Interface, from netip.Addr, addresses []netip.Addr) (map[netip.Addr][]inventory.MAC, error) {
 	conn, err := openResolver(device, from)
 	if err != nil {
 		return nil, err

@@ -38,7 +38,7 @@ const (
 	testHeads    = "heads"
 	testDHCP     = "dhcp"
 	testRequests = "dhcp-requests"
-	testWire     = "wire"
+	testSegment  = "wire"
 	testTFTP     = "tftp"
 	testHTTP     = "http"
 	testMTU      = "mtu"
@@ -114,18 +114,18 @@ func (d *Doctor) test(ctx context.Context) []result {
 		})
 	}
 	all.add(d.acceptedOffers(ctx)...)
-	wires := wiresOf(inv, self.AddressIn, interfaces)
+	segments := segmentsOf(inv, self.AddressIn, interfaces)
 	for _, n := range testedNetworks(inv) {
 		addr, on := self.AddressIn(n.Prefix)
 		device, up := interfaces[addr]
 		if !on || !up {
 			continue
 		}
-		wire := wires[device.Index]
-		r := result{Test: testInterface, Head: m.Name, Network: n.Name, Device: device.Name, MTU: device.MTU, NodeMTU: nodeMTU(n, wire)}
+		segment := segments[device.Index]
+		r := result{Test: testInterface, Head: m.Name, Network: n.Name, Device: device.Name, MTU: device.MTU, NodeMTU: nodeMTU(n, segment)}
 		all.add(r)
-		if len(wire) > 1 {
-			all.add(result{Test: testWire, Head: m.Name, Network: n.Name, Problem: wireProblem(inv, n, wire)})
+		if len(segment) > 1 {
+			all.add(result{Test: testSegment, Head: m.Name, Network: n.Name, Problem: segmentProblem(inv, n, segment)})
 		}
 		run(r, testSTP, func(r *result) error { return forwardDelay(&device, r) })
 		servesDHCP := n.ServesDHCP() && m.Config.DHCPPort >= 0

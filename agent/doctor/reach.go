@@ -21,7 +21,7 @@ import (
 // netmasks compares the prefix lengths of a head with those of its networks. An address from DHCPv6 has no prefix length of its own.
 func netmasks(inv *inventory.Inventory, self *inventory.Head) (list []result) {
 	for _, n := range testedNetworks(inv) {
-		if _, isOnWire := self.AddressIn(n.Prefix); !isOnWire {
+		if _, isOnSegment := self.AddressIn(n.Prefix); !isOnSegment {
 			continue
 		}
 		r := result{Test: testNetmask, Head: self.Name, Network: n.Name, Prefix: n.Prefix}
@@ -61,8 +61,8 @@ func gateways(inv *inventory.Inventory, self *inventory.Head, sysctls string) (l
 // relayedNetworks returns the networks that a head serves through a DHCP relay.
 func relayedNetworks(inv *inventory.Inventory, self *inventory.Head) (list []*inventory.Network) {
 	for n := range inv.Networks() {
-		_, isOnWire := self.AddressIn(n.Prefix)
-		if n.ServesDHCP() && !isOnWire && n.IsRouted(inv) {
+		_, isOnSegment := self.AddressIn(n.Prefix)
+		if n.ServesDHCP() && !isOnSegment && n.IsRouted(inv) {
 			list = append(list, n)
 		}
 	}

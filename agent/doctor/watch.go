@@ -97,7 +97,7 @@ func missingRoutes(inv *inventory.Inventory, self *inventory.Head) (list []resul
 	return list
 }
 
-// ConflictFindings asks the wires of the local head who has the addresses of the head and of the nodes. The results have the form of
+// ConflictFindings asks the segments of the local head who has the addresses of the head and of the nodes. The results have the form of
 // the warnings in the status.
 func (d *Doctor) ConflictFindings(ctx context.Context, nodes []string) (warnings []finding.Warning) {
 	inv := d.mesh.Present()

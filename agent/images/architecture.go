@@ -13,8 +13,8 @@ import (
 	"github.com/clustervision/luna/image/sandbox"
 )
 
-// withoutDracut returns a warning if the pack cannot use dracut, or "".
-func (p *packer) withoutDracut(ctx context.Context) (warning string, err error) {
+// withoutDracut returns a warning if the build cannot use dracut, or "".
+func (p *builder) withoutDracut(ctx context.Context) (warning string, err error) {
 	const effect = "so nodes can boot only diskless: for scripts, disks and the service shell"
 	if !initrd.HasDracut(p.osimage.Path) {
 		return "the image has no dracut, " + effect + ", install dracut in the image and build again", nil
@@ -27,7 +27,7 @@ func (p *packer) withoutDracut(ctx context.Context) (warning string, err error) 
 		return "", err
 	}
 	defer os.RemoveAll(work)
-	failure := sandbox.Isolated{Tree: p.osimage.Path, Work: work}.Run(ctx, io.Discard, "/bin/sh", "-c", ":")
+	failure := sandbox.Isolated{ImageDir: p.osimage.Path, Work: work}.Run(ctx, io.Discard, "/bin/sh", "-c", ":")
 	if failure == nil || ctx.Err() != nil {
 		return "", context.Cause(ctx)
 	}

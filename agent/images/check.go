@@ -13,10 +13,10 @@ import (
 	"github.com/clustervision/luna/image/initrd"
 )
 
-// check finds the problems of the tree before the long work starts.
-func (p *packer) check() error {
+// check finds the problems of the image directory before the long work starts.
+func (p *builder) check() error {
 	o := p.osimage
-	image := imagecheck.Image{Name: o.Name, Tree: o.Path, KernelVersion: p.kernel.Version, Kernel: p.kernel.Image, KernelOptions: o.KernOpts, HasKeys: p.hasKeys}
+	image := imagecheck.Image{Name: o.Name, ImageDir: o.Path, KernelVersion: p.kernel.Version, Kernel: p.kernel.Image, KernelOptions: o.KernOpts, HasKeys: p.hasKeys}
 	image.Resolve = settings.Resolver(p.start)
 	for _, g := range p.groups {
 		image.Groups = append(image.Groups, settings.GroupForCheck(p.start, g))
@@ -25,7 +25,7 @@ func (p *packer) check() error {
 	if p.arch, err = imagecheck.Architecture(image); err != nil {
 		return err
 	}
-	if old := cmp.Or(p.oldBoot, p.oldTree); old != nil && old.Arch != "" && old.Arch != p.arch {
+	if old := cmp.Or(p.oldBoot, p.oldImageDir); old != nil && old.Arch != "" && old.Arch != p.arch {
 		return fmt.Errorf("version %s is for %s, but the image is for %s: build all of it", old.ID, old.Arch, cmp.Or(p.arch, "an unknown architecture"))
 	}
 	p.warnOfNewerKernel()
@@ -34,9 +34,9 @@ func (p *packer) check() error {
 	return err
 }
 
-// warnOfNewerKernel warns if the tree has an update of the selected kernel. A kernel of another flavour is no update.
-func (p *packer) warnOfNewerKernel() {
-	kernels, _ := initrd.Kernels(p.osimage.Path) // newPacker has reported an error
+// warnOfNewerKernel warns if the image directory has an update of the selected kernel. A kernel of another flavour is no update.
+func (p *builder) warnOfNewerKernel() {
+	kernels, _ := initrd.Kernels(p.osimage.Path) // newBuilder has reported an error
 	newest := slices.IndexFunc(kernels, func(k initrd.Kernel) bool { return sameFlavour(k.Version, p.kernel.Version) })
 	if newest < 0 || kernels[newest].Version == p.kernel.Version {
 		return
@@ -63,9 +63,9 @@ func sameFlavour(a, b string) bool {
 	return slices.Equal(words(a), words(b))
 }
 
-// omissions returns the warnings about the parts of a tree that a version or a copy lacks.
-func omissions(ctx context.Context, tree, result string) []string {
-	found, err := artifact.FindOmissions(ctx, tree)
+// omissions returns the warnings about the parts of an image directory that a version or a copy lacks.
+func omissions(ctx context.Context, imageDir, result string) []string {
+	found, err := artifact.FindOmissions(ctx, imageDir)
 	return omissionWarnings(found, err, result)
 }
 

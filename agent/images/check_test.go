@@ -13,9 +13,9 @@ import (
 	"github.com/clustervision/luna/test/imagetest"
 )
 
-func TestPackChecksTheTree(t *testing.T) {
+func TestBuildChecksTheTree(t *testing.T) {
 	tree := t.TempDir()
-	p := packer{Images: &Images{mesh: &mesh.Mesh{Config: &config.Config{}}}, osimage: &inventory.OSImage{Name: "compute"}}
+	p := builder{Images: &Images{mesh: &mesh.Mesh{Config: &config.Config{}}}, osimage: &inventory.OSImage{Name: "compute"}}
 	p.osimage.Path, p.kernel.Image = tree, filepath.Join(tree, "vmlinuz")
 	imagetest.Must(t, os.WriteFile(p.kernel.Image, []byte(programFor(elf.EM_PPC64)), 0o644))
 	p.copyBoot = true
@@ -51,7 +51,7 @@ func TestWarningOfNewerKernel(t *testing.T) {
 			for version := range strings.FieldsSeq(test.selected + " " + test.others) {
 				files = append(files, "lib/modules/"+version+"/vmlinuz")
 			}
-			p := packer{osimage: &inventory.OSImage{Name: "compute"}}
+			p := builder{osimage: &inventory.OSImage{Name: "compute"}}
 			p.osimage.Path = imagetest.Plant(t, files...)
 			p.kernel.Version = test.selected
 			p.warnOfNewerKernel()

@@ -71,10 +71,10 @@ func (k *keeper) removeFiles(ctx context.Context) {
 	k.removeDamaged(neededBy(inv))
 	k.freeSpace(ctx, inv)
 	needed := k.needed(inv)
-	if len(k.unneeded(needed)) == 0 || !k.packing.TryLock() {
+	if len(k.unneeded(needed)) == 0 || !k.storeMu.TryLock() {
 		return
 	}
-	defer k.packing.Unlock()
+	defer k.storeMu.Unlock()
 	for _, sum := range k.unneeded(needed) {
 		if err := k.store.Remove(sum); err != nil {
 			k.mesh.Log.Warn("cannot remove an artifact", "file", sum, "err", err)
@@ -124,10 +124,10 @@ func (i *Images) freeSpace(ctx context.Context, inv *inventory.Inventory) {
 		largest = max(largest, size)
 	}
 	enough := func() bool { return i.store.HasRoom(largest) == nil }
-	if len(i.deletedVersions()) == 0 || enough() || !i.packing.TryLock() {
+	if len(i.deletedVersions()) == 0 || enough() || !i.storeMu.TryLock() {
 		return
 	}
-	defer i.packing.Unlock()
+	defer i.storeMu.Unlock()
 	i.removeDeleted(ctx, enough)
 }
 
@@ -160,14 +160,14 @@ func (i *Images) needed(inv *inventory.Inventory) map[string]bool {
 
 // removeDeleted removes artifacts of deleted osimages until the disk has enough space, and reports whether a
 // file was removed. The inventory first gets the news about the loss of the version. The caller holds the lock
-// for packing, because a pack may use an old artifact from the store.
+// for building, because a build may use an old artifact from the store.
 func (i *Images) removeDeleted(ctx context.Context, enough func() bool) (removed bool) {
 	log := i.mesh.Log
 	for _, v := range i.deletedVersions() {
 		if enough() {
 			break
 		}
-		// After a second pack of the same tree, a new version has the same ID and artifacts. The local head
+		// After a second build of the same image directory, a new version has the same ID and artifacts. The local head
 		// must keep the new version.
 		if _, exists := i.mesh.View().Version(v.ID); exists {
 			continue

@@ -16,8 +16,8 @@ import (
 	"github.com/clustervision/luna/plan"
 )
 
-// packCompressed adds the compressed root to a version, if a group of the osimage wants one.
-func (p *packer) packCompressed(ctx context.Context, v *inventory.ImageVersion) (err error) {
+// buildCompressed adds the compressed root to a version, if a group of the osimage wants one.
+func (p *builder) buildCompressed(ctx context.Context, v *inventory.ImageVersion) (err error) {
 	if !p.compressed {
 		return nil
 	}
@@ -51,8 +51,8 @@ func wantsCompressed(inv *inventory.Inventory, o *inventory.OSImage) bool {
 }
 
 // cannotMount returns why the initrds of a version cannot mount a compressed root, with the remedy, or "".
-func (p *packer) cannotMount(v *inventory.ImageVersion) string {
-	kernel, err := kmod.Open(kmod.Tree{Dir: p.osimage.Path}, v.KernVer)
+func (p *builder) cannotMount(v *inventory.ImageVersion) string {
+	kernel, err := kmod.Open(kmod.ImageDir{Dir: p.osimage.Path}, v.KernVer)
 	if err != nil {
 		return err.Error()
 	}
@@ -73,7 +73,7 @@ func (p *packer) cannotMount(v *inventory.ImageVersion) string {
 }
 
 // convert stores a squashfs with the files of a tar artifact, and returns the hash.
-func (p *packer) convert(ctx context.Context, root inventory.Artifact) (sum string, err error) {
+func (p *builder) convert(ctx context.Context, root inventory.Artifact) (sum string, err error) {
 	from, err := os.Open(p.store.Path(root.SHA256))
 	if err != nil {
 		return "", err

@@ -31,10 +31,10 @@ func checkComment(osimage, comment string) error {
 }
 
 // packageList returns the hash of the list of the packages in the root file system, or "" if they are unknown. It is to run directly
-// before packTree, which notices later changes of the tree.
-func (p *packer) packageList(ctx context.Context) string {
-	if p.oldTree != nil {
-		return p.oldTree.PackageList
+// before buildRoot, which notices later changes of the image directory.
+func (p *builder) packageList(ctx context.Context) string {
+	if p.oldImageDir != nil {
+		return p.oldImageDir.PackageList
 	}
 	commands := pkglist.Commands(p.osimage.Path)
 	if len(commands) == 0 {
@@ -62,13 +62,13 @@ func (p *packer) packageList(ctx context.Context) string {
 	return result.Artifact.SHA256
 }
 
-func (p *packer) queryPackages(ctx context.Context, commands [][]string, recorder *inputs.Recorder) (pkglist.List, error) {
+func (p *builder) queryPackages(ctx context.Context, commands [][]string, recorder *inputs.Recorder) (pkglist.List, error) {
 	work, err := os.MkdirTemp(p.mesh.Config.DataDir, WorkDir)
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(work)
-	box := sandbox.Isolated{Tree: p.osimage.Path, Work: work}
+	box := sandbox.Isolated{ImageDir: p.osimage.Path, Work: work}
 	if recorder.Complete() {
 		box.Observer = recorder
 	}

@@ -53,9 +53,9 @@ func baseOf(inv *inventory.Inventory, o *inventory.OSImage, to *inventory.ImageV
 	if len(earlier) == 0 {
 		return nil, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "osimage '%[1]s' has no version before %.8[2]s to compare it with: see `luna osimage versions %[1]s`", o.Name, to.ID)
 	}
-	hasReturned := func(t inventory.Trial) bool { return t.Returned }
+	isBackAndHealthy := func(t inventory.Trial) bool { return t.BackAndHealthy }
 	for _, v := range earlier {
-		if v.HasRun || slices.ContainsFunc(inv.Proof(v.ID).Trials, hasReturned) {
+		if v.HasRun || slices.ContainsFunc(inv.Proof(v.ID).Trials, isBackAndHealthy) {
 			return v, nil
 		}
 	}

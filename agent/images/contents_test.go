@@ -23,10 +23,10 @@ func inventoryWith(format int, records ...any) *inventory.Inventory {
 	return tx.Commit(1)
 }
 
-// packerWithRPM returns a packer whose rpm prints another version in each run.
-func packerWithRPM(t *testing.T, format int) *packer {
+// builderWithRPM returns a builder whose rpm prints another version in each run.
+func builderWithRPM(t *testing.T, format int) *builder {
 	imagetest.NeedRoot(t)
-	p := packerWithoutDracut(t, "", imagetest.KernelModule(t))
+	p := builderWithoutDracut(t, "", imagetest.KernelModule(t))
 	p.mesh.Config.DataDir = t.TempDir()
 	p.start = inventoryWith(format)
 	imagetest.AddProgram(t, p.osimage.Path, "sh")
@@ -37,7 +37,7 @@ func packerWithRPM(t *testing.T, format int) *packer {
 }
 
 func TestPackageListIsAStep(t *testing.T) {
-	p := packerWithRPM(t, inventory.FormatVersion)
+	p := builderWithRPM(t, inventory.FormatVersion)
 	first := p.packageList(t.Context())
 	imagetest.Write(t, p.osimage.Path, map[string]string{"etc/motd": "hello"})
 	if got := p.packageList(t.Context()); got != first || got == "" {
@@ -50,22 +50,22 @@ func TestPackageListIsAStep(t *testing.T) {
 }
 
 func TestDefaultsOfDiff(t *testing.T) {
-	returned := &inventory.Proof{Version: "b", Trials: []inventory.Trial{{Returned: true}}}
+	returned := &inventory.Proof{Version: "b", Trials: []inventory.Trial{{BackAndHealthy: true}}}
 	for _, c := range []struct {
-		name, withdrawn, hasRun, replicating string
-		proof                                *inventory.Proof
-		want                                 string // FROM and TO; empty for a refusal
+		name, rolledBack, hasRun, replicating string
+		proof                                 *inventory.Proof
+		want                                  string // FROM and TO; empty for a refusal
 	}{
 		{name: "no version has run", want: "cd"},
 		{name: "an earlier version has run", hasRun: "a", want: "ad"},
 		{name: "a canary has returned", hasRun: "a", proof: returned, want: "bd"},
 		{name: "nodes boot another version", hasRun: "a", replicating: "d", want: "cd"},
-		{name: "after a rollback", withdrawn: "d", hasRun: "d", want: "bc"},
-		{name: "after a rollback to the first version", withdrawn: "b,c,d", want: "da"},
-		{name: "all are rolled back", withdrawn: "a,b,c,d"},
+		{name: "after a rollback", rolledBack: "d", hasRun: "d", want: "bc"},
+		{name: "after a rollback to the first version", rolledBack: "b,c,d", want: "da"},
+		{name: "all are rolled back", rolledBack: "a,b,c,d"},
 	} {
 		image := &inventory.OSImage{ID: 1, Name: "compute"}
-		image.Withdrawn = c.withdrawn
+		image.RolledBack = c.rolledBack
 		records := []any{image}
 		for i, id := range []string{"a", "b", "c", "d"} {
 			v := &inventory.ImageVersion{ID: id, Image: image.ID, HasRun: id == c.hasRun, Ready: id != c.replicating}

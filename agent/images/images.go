@@ -1,5 +1,5 @@
 // Package images keeps the image versions of the cluster on the disk of the local head. It fetches them from
-// remote heads, seeds them to nodes, repairs damaged files, and packs new versions.
+// remote heads, seeds them to nodes, repairs damaged files, and builds new versions.
 package images
 
 import (
@@ -35,8 +35,8 @@ type Images struct {
 	swarm    *swarm.Swarm
 	tracker  *swarm.Tracker
 
-	packing  sync.Mutex             // held while artifacts are packed or removed
-	building atomic.Pointer[string] // name of the osimage whose pack holds packing
+	storeMu  sync.Mutex             // held while artifacts are added or removed
+	building atomic.Pointer[string] // name of the osimage whose build holds storeMu
 	testing  sync.Mutex             // held by a job with a test
 	tracked  sync.Map               // SHA-256 by info hash, of the artifacts that this head seeds or fetches
 }

@@ -21,14 +21,14 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// ImportImage replaces the tree of an osimage with a container image or a tar file, and packs it. The tree and the inventory
+// ImportImage replaces the image directory of an osimage with a container image or a tar file, and builds it. The image directory and the inventory
 // change only after all other steps have succeeded.
 func (i *Images) ImportImage(ctx context.Context, by inventory.Asker, name string, r api.ImportImageRequest, progress func(api.JobEvent)) error {
 	from, err := oci.Parse(r.Source)
 	if err == nil && from.Path != "" && !filepath.IsAbs(from.Path) {
 		err = fmt.Errorf("'%s' is a relative path: name the absolute path on the head", from.Path)
 	}
-	if r.Test != nil && r.NoPack {
+	if r.Test != nil && r.NoBuild {
 		err = errors.New("a test needs a build: leave out no_pack")
 	}
 	if err != nil {
@@ -44,7 +44,7 @@ func (i *Images) ImportImage(ctx context.Context, by inventory.Asker, name strin
 		}
 		defer i.testing.Unlock()
 	}
-	j, err := startTreeJob(ctx, i, by, name, r.Path, progress)
+	j, err := startImageDirJob(ctx, i, by, name, r.Path, progress)
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func awaitLeader(ctx context.Context, m *mesh.Mesh) error {
 
 // explain adds the job to an error. An error without a kind is a fault of the source or the disk.
 // The secrets are masked, because a registry can repeat them in its answer, and the error goes to the log.
-func (j *treeJob) explain(job string, err error, secrets ...string) error {
+func (j *imageDirJob) explain(job string, err error, secrets ...string) error {
 	kind := inventory.KindRefused
 	if e, ok := errors.AsType[*inventory.Error](err); ok {
 		kind = e.Kind
@@ -86,7 +86,7 @@ func (j *treeJob) explain(job string, err error, secrets ...string) error {
 }
 
 // importFrom does the steps of an import, and returns the last event.
-func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportImageRequest) (last api.JobEvent, err error) {
+func (j *imageDirJob) importFrom(ctx context.Context, from oci.Source, r api.ImportImageRequest) (last api.JobEvent, err error) {
 	if from.Path != "" && prepare.Contains(j.path, from.Path) {
 		return last, j.refuse("the source is in '%s', which the import replaces: move it, or choose another directory with --path", j.path)
 	}
@@ -100,7 +100,7 @@ func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportI
 	defer image.Close()
 	j.progress(api.JobEvent{Phase: "digest", Message: image.Digest})
 	if o := j.before; r.IfChanged && o != nil && o.Digest != nil && *o.Digest == image.Digest && o.Path == j.path {
-		if _, packed := inventory.NewestVersion(j.mesh.View(), o); packed || r.NoPack {
+		if _, built := inventory.NewestVersion(j.mesh.View(), o); built || r.NoBuild {
 			return api.JobEvent{Phase: api.JobDone, Message: "the osimage has this digest already"}, nil
 		}
 	}
@@ -122,14 +122,14 @@ func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportI
 	if err != nil {
 		return last, err
 	}
-	warnings, noKernel := imagecheck.Imported(j.Draft, j.hasKernel(), r.NoPack)
+	warnings, noKernel := imagecheck.Imported(j.Draft, j.hasKernel(), r.NoBuild)
 	for _, w := range warnings {
 		j.progress(api.JobEvent{Phase: "warning", Message: w})
 	}
 	inv := j.mesh.View()
 	warnOfOrigin(inv, o, "The import replaces the changes of that version, too", j.progress)
-	origin := origin.Imported(inv, o, source.ReadOrigin(j.Tree))
-	if r.NoPack {
+	origin := origin.Imported(inv, o, source.ReadOrigin(j.ImageDir))
+	if r.NoBuild {
 		last, err = j.commit(ctx, origin, change, nil)
 		last.Message = "the files are in " + j.path + "; nodes get them after luna osimage build " + j.name
 		return last, err
@@ -137,26 +137,26 @@ func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportI
 	if noKernel != nil {
 		return last, noKernel
 	}
-	return j.packAndCommit(ctx, inv, *o, origin, change, r.Test)
+	return j.buildAndCommit(ctx, inv, *o, origin, change, r.Test)
 }
 
-func (j *treeJob) hasKernel() bool {
+func (j *imageDirJob) hasKernel() bool {
 	_, err := prepare.Kernel(j.name, j.Draft, "")
 	return err == nil
 }
 
-// packAndCommit packs the draft with the settings of o, and then commits it.
-func (j *treeJob) packAndCommit(ctx context.Context, inv *inventory.Inventory, o inventory.OSImage, from origin.Origin, change inventory.Command, test *api.TestOptions) (last api.JobEvent, err error) {
+// buildAndCommit builds the draft with the settings of o, and then commits it.
+func (j *imageDirJob) buildAndCommit(ctx context.Context, inv *inventory.Inventory, o inventory.OSImage, from origin.Origin, change inventory.Command, test *api.TestOptions) (last api.JobEvent, err error) {
 	o.Path = j.Draft
-	p, err := newPacker(j.Images, inv, &o, j.progress)
+	p, err := newBuilder(j.Images, inv, &o, j.progress)
 	if err != nil {
 		return last, err
 	}
-	if !j.lockPacking(ctx, j.name, j.progress) {
+	if !j.lockStore(ctx, j.name, j.progress) {
 		return last, context.Cause(ctx)
 	}
-	defer j.unlockPacking()
-	err = p.run(ctx, api.PackRequest{Test: test}, from, func(d origin.Decision) error {
+	defer j.unlockStore()
+	err = p.run(ctx, api.BuildRequest{Test: test}, from, func(d origin.Decision) error {
 		last, err = j.commit(ctx, d.Origin, change, d.Command)
 		p.recordTest(ctx)
 		last.Version = d.Command.Version.ID
@@ -166,15 +166,15 @@ func (j *treeJob) packAndCommit(ctx context.Context, inv *inventory.Inventory, o
 }
 
 // removeMarker removes /.dockerenv, which makes systemd skip the services for hardware.
-func removeMarker(tree string) error {
-	root, err := os.Stat(tree)
+func removeMarker(imageDir string) error {
+	root, err := os.Stat(imageDir)
 	if err == nil {
-		err = os.Remove(filepath.Join(tree, ".dockerenv"))
+		err = os.Remove(filepath.Join(imageDir, ".dockerenv"))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	return os.Chtimes(tree, root.ModTime(), root.ModTime()) // the same image must give the same artifact
+	return os.Chtimes(imageDir, root.ModTime(), root.ModTime()) // the same image must give the same artifact
 }

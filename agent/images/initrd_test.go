@@ -25,8 +25,8 @@ import (
 	"github.com/clustervision/luna/test/imagetest"
 )
 
-// packerWithoutDracut returns a packer for a tree with a compressed kernel, one driver, and no dracut.
-func packerWithoutDracut(t *testing.T, installer, driver string) *packer {
+// builderWithoutDracut returns a builder for an image directory with a compressed kernel, one driver, and no dracut.
+func builderWithoutDracut(t *testing.T, installer, driver string) *builder {
 	t.Helper()
 	var kernel bytes.Buffer
 	w := gzip.NewWriter(&kernel)
@@ -43,15 +43,15 @@ func packerWithoutDracut(t *testing.T, installer, driver string) *packer {
 	imagetest.Must(t, err)
 	m := &mesh.Mesh{Config: &config.Config{}, Keys: &mesh.Keys{File: identity.Open(t.TempDir(), &identity.Identity{})}}
 	m.Config.Installer = filepath.Join(tree, "luna-install")
-	p := &packer{Images: &Images{mesh: m, store: store}, osimage: &inventory.OSImage{Name: "compute"}, kernel: kernels[0], progress: func(api.JobEvent) {}}
+	p := &builder{Images: &Images{mesh: m, store: store}, osimage: &inventory.OSImage{Name: "compute"}, kernel: kernels[0], progress: func(api.JobEvent) {}}
 	p.Files = &boot.Files{Installers: &boot.Installers{Path: m.Config.Installer}}
 	p.osimage.Path = tree
 	return p
 }
 
-func TestPackWithoutDracut(t *testing.T) {
-	p := packerWithoutDracut(t, "", imagetest.KernelModule(t))
-	v, err := p.pack(t.Context())
+func TestBuildWithoutDracut(t *testing.T) {
+	p := builderWithoutDracut(t, "", imagetest.KernelModule(t))
+	v, err := p.build(t.Context())
 	imagetest.Must(t, err)
 	if !v.NoShell || !v.TokenInInitrd || v.SmallInitrd.Size == 0 || !strings.Contains(strings.Join(p.warnings, "\n"), "install dracut in the image") {
 		t.Errorf("got %+v and the warnings %q", v, p.warnings)
@@ -69,12 +69,12 @@ func TestPackWithoutDracut(t *testing.T) {
 		t.Errorf("the version has an installer, or the compression %q", v.Compression)
 	}
 	p.oldBoot = &v
-	if next, err := p.pack(t.Context()); err != nil || !next.NoShell || next.Compression != v.Compression {
+	if next, err := p.build(t.Context()); err != nil || !next.NoShell || next.Compression != v.Compression {
 		t.Errorf("a pack of only the tree: NoShell is %v: %v", next.NoShell, err)
 	}
 }
 
-func TestPackRefusesBootFiles(t *testing.T) {
+func TestBuildRefusesBootFiles(t *testing.T) {
 	var dynamic bytes.Buffer
 	header := elf.Header64{Version: 1, Phoff: 64, Phentsize: 56, Phnum: 1}
 	copy(header.Ident[:], elf.ELFMAG+"\x02\x01\x01")
@@ -82,20 +82,20 @@ func TestPackRefusesBootFiles(t *testing.T) {
 		binary.Write(&dynamic, binary.LittleEndian, header),
 		binary.Write(&dynamic, binary.LittleEndian, elf.Prog64{Type: uint32(elf.PT_INTERP)}),
 	))
-	for want, p := range map[string]*packer{
-		"is dynamically linked.*CGO_ENABLED=0":                packerWithoutDracut(t, dynamic.String(), imagetest.KernelModule(t)),
-		"has no dracut.*cannot be built.*r8152.ko: bad magic": packerWithoutDracut(t, "", "this file is not a kernel module"),
+	for want, p := range map[string]*builder{
+		"is dynamically linked.*CGO_ENABLED=0":                builderWithoutDracut(t, dynamic.String(), imagetest.KernelModule(t)),
+		"has no dracut.*cannot be built.*r8152.ko: bad magic": builderWithoutDracut(t, "", "this file is not a kernel module"),
 	} {
-		if _, err := p.pack(t.Context()); err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
+		if _, err := p.build(t.Context()); err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 }
 
 func TestFIPSNeedsDracut(t *testing.T) {
-	p := packerWithoutDracut(t, "", imagetest.KernelModule(t))
+	p := builderWithoutDracut(t, "", imagetest.KernelModule(t))
 	p.osimage.KernOpts, p.osimage.DracutModules = "fips=1", "fips"
-	if _, err := p.pack(t.Context()); err == nil || !strings.Contains(err.Error(), "fips=1 needs dracut") {
+	if _, err := p.build(t.Context()); err == nil || !strings.Contains(err.Error(), "fips=1 needs dracut") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -33,17 +33,17 @@ const (
 	smallInitrd    = "small initrd"
 )
 
-// initrds builds the initrds of one pack at the same time.
+// initrds builds the initrds of one build at the same time.
 type initrds struct {
-	*packer
+	*builder
 
 	mu    sync.Mutex // for the events of the builds
 	read  int64      // bytes of their inputs so far
 	shown time.Time
 }
 
-// packInitrds adds the small initrd and the initrd with all drivers to a version.
-func (p *packer) packInitrds(ctx context.Context, v *inventory.ImageVersion, name string) error {
+// buildInitrds adds the small initrd and the initrd with all drivers to a version.
+func (p *builder) buildInitrds(ctx context.Context, v *inventory.ImageVersion, name string) error {
 	withoutDracut, err := p.withoutDracut(ctx)
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func (p *packer) packInitrds(ctx context.Context, v *inventory.ImageVersion, nam
 	if v.NoShell && method.WantsFIPS(p.osimage.OSImageSettings) {
 		return inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name, "fips=1 needs dracut with its module fips: install dracut in the image, or remove the kernel option")
 	}
-	b := &initrds{packer: p, shown: time.Now()}
+	b := &initrds{builder: p, shown: time.Now()}
 	completeStep := b.dracutStep
 	if v.NoShell {
 		completeStep = b.plainStep
@@ -130,7 +130,7 @@ func (b *initrds) settings(spec any) []setting {
 	}
 }
 
-// dracutStep builds the complete initrd with the dracut of the tree.
+// dracutStep builds the complete initrd with the dracut of the image directory.
 func (b *initrds) dracutStep(ctx context.Context, file string) step {
 	spec := initrd.InitrdSpec{KernelVersion: b.kernel.Version, CA: b.mesh.Keys.File.Get().CA}
 	spec.AddModules, spec.OmitModules = b.dracutModules()
@@ -154,7 +154,7 @@ func (b *initrds) runDracut(ctx context.Context, spec initrd.InitrdSpec, file st
 		return inventory.Artifact{}, err
 	}
 	defer os.RemoveAll(work)
-	spec.Tree = b.osimage.Path
+	spec.ImageDir = b.osimage.Path
 	spec.WorkDir = work
 	spec.Out = filepath.Join(work, "initrd")
 	var held bytes.Buffer
@@ -188,7 +188,7 @@ func (b *initrds) ownStep(ctx context.Context, name, file string, build func(sma
 		AddDrivers: addedDrivers, OmitDrivers: omitted,
 	}
 	run := func(recorder *inputs.Recorder) (stepResult, error) {
-		spec.Tree = b.osimage.Path
+		spec.ImageDir = b.osimage.Path
 		spec.Observer = recorder
 		built, err := b.add(ctx, file, func(w io.Writer) error { return build(spec, w) })
 		return stepResult{Artifact: built}, err
@@ -197,20 +197,20 @@ func (b *initrds) ownStep(ctx context.Context, name, file string, build func(sma
 }
 
 // dracutModules returns the dracut modules that the osimage adds and omits.
-func (p *packer) dracutModules() (add, omit []string) {
+func (p *builder) dracutModules() (add, omit []string) {
 	add, omit = split(p.osimage.DracutModules)
 	return slices.DeleteFunc(add, func(module string) bool { return module == "luna" }), omit
 }
 
 // addsDracutModules reports whether the osimage has dracut modules of its own.
-func (p *packer) addsDracutModules() bool {
+func (p *builder) addsDracutModules() bool {
 	added, _ := p.dracutModules()
 	return len(added) > 0
 }
 
 // drivers returns the kernel modules that the osimage adds and omits. The default modules do not count as added, because
 // kernels for virtual machines may lack them.
-func (p *packer) drivers() (add, omit []string) {
+func (p *builder) drivers() (add, omit []string) {
 	add, omit = split(p.osimage.KernModules)
 	defaults, _ := split(inventory.DefaultKernModules)
 	return slices.DeleteFunc(add, func(d string) bool { return slices.Contains(defaults, d) }), omit

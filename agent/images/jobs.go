@@ -18,7 +18,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Clone copies the tree of an osimage on the local head, and adds an osimage with the copy and the same
+// Clone copies the image directory of an osimage on the local head, and adds an osimage with the copy and the same
 // settings.
 func (i *Images) Clone(ctx context.Context, by inventory.Asker, name string, r api.CloneRequest, progress func(api.JobEvent)) error {
 	from, ok := i.mesh.View().OSImage(name)
@@ -36,13 +36,13 @@ func (i *Images) Clone(ctx context.Context, by inventory.Asker, name string, r a
 	if result, _, _, _ := i.mesh.Preview(by, add); result.Error != nil {
 		return result.Error
 	}
-	if err := needTree(i.mesh.View(), from); err != nil {
+	if err := needImageDir(i.mesh.View(), from); err != nil {
 		return err
 	}
-	if err := i.preparer.Tree(name, from.Path); err != nil {
+	if err := i.preparer.ImageDir(name, from.Path); err != nil {
 		return err
 	}
-	if err := i.preparer.Tree(r.To, r.Path); err != nil {
+	if err := i.preparer.ImageDir(r.To, r.Path); err != nil {
 		return err
 	}
 	if err := checkWritable(r.To, filepath.Dir(r.Path)); err != nil {
@@ -62,14 +62,14 @@ func (i *Images) Clone(ctx context.Context, by inventory.Asker, name string, r a
 	return i.finish(ctx, by, add, progress, api.JobEvent{Message: "osimage '" + r.To + "' must be built before nodes can boot it"})
 }
 
-// needTree refuses an osimage whose tree is missing on the local head, and names the remedy.
-func needTree(inv *inventory.Inventory, o *inventory.OSImage) error {
+// needImageDir refuses an osimage whose image directory is missing on the local head, and names the remedy.
+func needImageDir(inv *inventory.Inventory, o *inventory.OSImage) error {
 	err := prepare.Directory(o.Name, o.Path)
 	if err == nil {
 		return nil
 	}
 	remedy := "use a head that has the image directory"
-	if _, packed := inventory.NewestVersion(inv, o); packed {
+	if _, built := inventory.NewestVersion(inv, o); built {
 		remedy += ", or recreate the image directory here with luna osimage unpack " + o.Name
 	}
 	return inventory.Errorf(inventory.KindInvalid, "osimage", o.Name, "%v: %s", err, remedy)
@@ -95,8 +95,8 @@ func (i *Images) finish(ctx context.Context, by inventory.Asker, c inventory.Com
 
 // erasures returns how a new version changes what the next boots erase, because each version has its own installer.
 func (i *Images) erasures(by inventory.Asker, c inventory.Command) []string {
-	publish, isPack := c.(inventory.PublishVersion)
-	if !isPack {
+	publish, isBuild := c.(inventory.PublishVersion)
+	if !isBuild {
 		return nil
 	}
 	before := i.mesh.View()
@@ -104,7 +104,7 @@ func (i *Images) erasures(by inventory.Asker, c inventory.Command) []string {
 	if after == nil { // the proposal returns the error
 		return nil
 	}
-	return erasure.AnnouncePack(before, after, publish.Version.ID)
+	return erasure.AnnounceBuild(before, after, publish.Version.ID)
 }
 
 // checkWritable refuses a directory read-only for the agent. The systemd unit protects some directories from
@@ -117,16 +117,16 @@ func checkWritable(osimage, dir string) error {
 		"'%[1]s' is read-only for the agent: choose a directory outside of /usr and /boot, or run `systemctl edit luna` and set ReadWritePaths=%[1]s", dir)
 }
 
-// Grab copies the file systems of a running host into the osimage's tree on the local head.
+// Grab copies the file systems of a running host into the osimage's image directory on the local head.
 func (i *Images) Grab(ctx context.Context, name string, r api.GrabRequest, progress func(api.JobEvent)) error {
 	_ = i.mesh.CatchUp(ctx) // without a leader, the record of the node names the newer secrets
 	o, ok := i.mesh.View().OSImage(name)
 	if !ok {
 		return inventory.NotFound("osimage", name)
 	}
-	err := needTree(i.mesh.View(), o)
+	err := needImageDir(i.mesh.View(), o)
 	if err == nil {
-		err = i.preparer.Tree(name, o.Path)
+		err = i.preparer.ImageDir(name, o.Path)
 	}
 	if err == nil {
 		err = checkWritable(name, o.Path)
@@ -140,7 +140,7 @@ func (i *Images) Grab(ctx context.Context, name string, r api.GrabRequest, progr
 	log := &lineWriter{line: func(l string) { progress(api.JobEvent{Phase: "grab", Message: l}) }}
 	warn := func(text string) { progress(api.JobEvent{Phase: "warning", Message: text}) }
 	err = source.GrabWithout(ctx, source.GrabSpec{
-		Host: r.Host, Tree: o.Path, Filesystems: strings.FieldsFunc(o.GrabFilesystems, func(c rune) bool { return c == ',' || c == ' ' }),
+		Host: r.Host, ImageDir: o.Path, Filesystems: strings.FieldsFunc(o.GrabFilesystems, func(c rune) bool { return c == ',' || c == ' ' }),
 		Never: []string{i.mesh.Config.DataDir, config.Defaults().DataDir}, Exclude: o.GrabExcludeList, DryRun: r.DryRun, Verbose: r.Verbose || r.DryRun, Log: log,
 	}, source.Secrets{Paths: secretPaths(i.mesh.View()), Contents: secretContents(i.mesh.View())}, warn)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/clustervision/luna/node/history"
 )
 
-// warnOfOrigin warns if the tree of an osimage does not stem from the newest version.
+// warnOfOrigin warns if the image directory of an osimage does not stem from the newest version.
 func warnOfOrigin(inv *inventory.Inventory, o *inventory.OSImage, effect string, progress func(api.JobEvent)) {
 	newest, _ := inventory.NewestVersion(inv, o)
 	doubt := origin.Origin(source.ReadOrigin(o.Path)).Doubt(o.Name, newest)
@@ -22,7 +22,7 @@ func warnOfOrigin(inv *inventory.Inventory, o *inventory.OSImage, effect string,
 	}
 }
 
-// extendOrigin records the new marks of a tree. A tree in a read-only directory can be packed, so a failure is only a warning.
+// extendOrigin records the new marks of an image directory. An image directory in a read-only directory can be built, so a failure is only a warning.
 func extendOrigin(file source.OriginFile, before, after origin.Origin, progress func(api.JobEvent)) {
 	added := slices.DeleteFunc(slices.Clone(after), func(mark string) bool { return slices.Contains(before, mark) })
 	if err := file.Add(added); err != nil {
@@ -30,7 +30,7 @@ func extendOrigin(file source.OriginFile, before, after origin.Origin, progress 
 	}
 }
 
-// noteGrab removes the versions that a node lacks from the origin of a tree. The version of other hosts is unknown.
+// noteGrab removes the versions that a node lacks from the origin of an image directory. The version of other hosts is unknown.
 func noteGrab(inv *inventory.Inventory, o *inventory.OSImage, host string) error {
 	n, ok := nodeOfHost(inv, host)
 	if !ok {

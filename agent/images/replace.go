@@ -21,22 +21,22 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// treeJob replaces the tree of an osimage on the local head: for an import, or with a version.
-type treeJob struct {
+// imageDirJob replaces the image directory of an osimage on the local head: for an import, or with a version.
+type imageDirJob struct {
 	*Images
 	*source.Replacement
 	by       inventory.Asker
 	progress func(api.JobEvent)
 	before   *inventory.OSImage // nil for a new osimage
 	name     string
-	path     string      // of the osimage after the job
-	old      *packedTree // the result of packOld
+	path     string         // of the osimage after the job
+	old      *builtImageDir // the result of packOld
 }
 
-// startTreeJob checks the directory of the tree, and locks it. path is "" for the default. The caller must call end.
-func startTreeJob(ctx context.Context, i *Images, by inventory.Asker, name, path string, progress func(api.JobEvent)) (*treeJob, error) {
+// startImageDirJob checks the directory of the image directory, and locks it. path is "" for the default. The caller must call end.
+func startImageDirJob(ctx context.Context, i *Images, by inventory.Asker, name, path string, progress func(api.JobEvent)) (*imageDirJob, error) {
 	inv := i.mesh.View()
-	j := &treeJob{Images: i, by: by, name: name, path: path}
+	j := &imageDirJob{Images: i, by: by, name: name, path: path}
 	if o, ok := inv.OSImage(name); ok {
 		j.before, j.path = o, cmp.Or(path, o.Path)
 	} else if c, ok := inv.Cluster(); ok {
@@ -65,15 +65,17 @@ func startTreeJob(ctx context.Context, i *Images, by inventory.Asker, name, path
 	return j, nil
 }
 
-func (j *treeJob) refuse(format string, args ...any) error {
+func (j *imageDirJob) refuse(format string, args ...any) error {
 	return inventory.Errorf(inventory.KindRefused, "osimage", j.name, format, args...)
 }
 
-// rename replaces the directory of the draft in a message, because the user can only work with the final tree.
-func (j *treeJob) rename(message string) string { return strings.ReplaceAll(message, j.Draft, j.path) }
+// rename replaces the directory of the draft in a message, because the user can only work with the final image directory.
+func (j *imageDirJob) rename(message string) string {
+	return strings.ReplaceAll(message, j.Draft, j.path)
+}
 
-// end removes the draft or the old tree, and unlocks the tree.
-func (j *treeJob) end() {
+// end removes the draft or the old image directory, and unlocks the image directory.
+func (j *imageDirJob) end() {
 	if err := j.Close(); err != nil {
 		j.progress(api.JobEvent{Phase: "warning", Message: fmt.Sprintf("cannot remove %s: %v", j.Scratch, err)})
 	}
@@ -81,7 +83,7 @@ func (j *treeJob) end() {
 
 // plan returns the command that gives the osimage the path and the non-zero settings, and the osimage after the command.
 // The command is nil if it would change nothing.
-func (j *treeJob) plan(ctx context.Context, s inventory.OSImageSettings) (inventory.Command, *inventory.OSImage, error) {
+func (j *imageDirJob) plan(ctx context.Context, s inventory.OSImageSettings) (inventory.Command, *inventory.OSImage, error) {
 	s.Path = j.path
 	document, err := inventory.Edit([]string{j.name}, inventory.Given(s), false)
 	if err != nil {
@@ -105,9 +107,9 @@ func (j *treeJob) plan(ctx context.Context, s inventory.OSImageSettings) (invent
 	return c, o, nil
 }
 
-// protect refuses to replace a directory whose files would be lost. A tree is safe if it is unchanged since the last import
+// protect refuses to replace a directory whose files would be lost. An image directory is safe if it is unchanged since the last import
 // or unpack, or if a version has the same files.
-func (j *treeJob) protect(ctx context.Context) error {
+func (j *imageDirJob) protect(ctx context.Context) error {
 	if j.Untouched() {
 		return nil
 	}
@@ -122,15 +124,15 @@ func (j *treeJob) protect(ctx context.Context) error {
 	return j.refuse("'%s' has changes that no version of osimage '%s' contains: keep them with luna osimage build or luna osimage clone, or discard them with --force", j.path, j.name)
 }
 
-// packedTree describes the artifact that a pack of a tree would give.
-type packedTree struct {
+// builtImageDir describes the artifact that a build of an image directory would give.
+type builtImageDir struct {
 	artifact.Summary
 	tarSum string
 }
 
-// hasFilesOf reports whether the old tree has exactly the files of a version. An older release has split the same tar into
+// hasFilesOf reports whether the old image directory has exactly the files of a version. An older release has split the same tar into
 // other frames, so the tar decides if the artifacts differ. If the local head cannot read the version, the result is false.
-func (j *treeJob) hasFilesOf(ctx context.Context, v *inventory.ImageVersion) (bool, error) {
+func (j *imageDirJob) hasFilesOf(ctx context.Context, v *inventory.ImageVersion) (bool, error) {
 	if err := j.packOld(ctx); err != nil {
 		return false, err
 	}
@@ -146,12 +148,12 @@ func (j *treeJob) hasFilesOf(ctx context.Context, v *inventory.ImageVersion) (bo
 	return err == nil && sum == j.old.tarSum, context.Cause(ctx)
 }
 
-// packOld packs the old tree once, without storing the artifact.
-func (j *treeJob) packOld(ctx context.Context) error {
+// packOld packs the old image directory once, without storing the artifact.
+func (j *imageDirJob) packOld(ctx context.Context) error {
 	if j.old != nil {
 		return nil
 	}
-	var old packedTree
+	var old builtImageDir
 	var g errgroup.Group
 	r, w := io.Pipe()
 	g.Go(func() (err error) {
@@ -160,7 +162,7 @@ func (j *treeJob) packOld(ctx context.Context) error {
 		return err
 	})
 	var err error
-	old.Summary, err = artifact.Pack(ctx, j.Tree, w, j.meter("compare"))
+	old.Summary, err = artifact.Pack(ctx, j.ImageDir, w, j.meter("compare"))
 	w.CloseWithError(err)
 	if err = cmp.Or(err, g.Wait()); err == nil {
 		j.old = &old
@@ -169,25 +171,25 @@ func (j *treeJob) packOld(ctx context.Context) error {
 }
 
 // meter returns a function that reports the progress of a phase.
-func (j *treeJob) meter(phase string) func(done, total int64) {
+func (j *imageDirJob) meter(phase string) func(done, total int64) {
 	return func(done, total int64) { j.progress(api.JobEvent{Phase: phase, Done: done, Total: total}) }
 }
 
 // kernel returns the kernel version for the draft: the version of the osimage if the draft has it, else the given version or
 // the newest one. The result is "" if the setting stays, as an empty one does.
-func (j *treeJob) kernel(otherwise string) string {
+func (j *imageDirJob) kernel(otherwise string) string {
 	if j.before != nil {
 		if _, err := prepare.Kernel(j.name, j.Draft, j.before.KernVer); err == nil {
 			return ""
 		}
 	}
-	k, _ := prepare.Kernel(j.name, j.Draft, otherwise) // the pack reports a missing kernel
+	k, _ := prepare.Kernel(j.name, j.Draft, otherwise) // the build reports a missing kernel
 	return k.Version
 }
 
-// commit makes the draft the tree, and proposes the commands that are not nil. If one is refused, the old tree and the old
-// settings return. If the outcome is unknown, the new tree stays. commit returns the last event of the job.
-func (j *treeJob) commit(ctx context.Context, origin origin.Origin, settings, publish inventory.Command) (api.JobEvent, error) {
+// commit makes the draft the image directory, and proposes the commands that are not nil. If one is refused, the old image directory and the old
+// settings return. If the outcome is unknown, the new image directory stays. commit returns the last event of the job.
+func (j *imageDirJob) commit(ctx context.Context, origin origin.Origin, settings, publish inventory.Command) (api.JobEvent, error) {
 	last := api.JobEvent{Phase: api.JobDone}
 	var unknown error
 	j.Origin = origin
@@ -222,7 +224,7 @@ func (j *treeJob) commit(ctx context.Context, origin origin.Origin, settings, pu
 }
 
 // revert restores the settings from before the job.
-func (j *treeJob) revert(ctx context.Context) error {
+func (j *imageDirJob) revert(ctx context.Context) error {
 	patch, mode := inventory.Patch[inventory.OSImageSettings]{}, inventory.ModeAbsent
 	if o := j.before; o != nil {
 		old := inventory.OSImageSettings{Path: o.Path, KernVer: o.KernVer, Source: o.Source, Digest: o.Digest}

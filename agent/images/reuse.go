@@ -14,13 +14,13 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// reuse finds the source of the unpacked part: the newest version that is not withdrawn.
-func (p *packer) reuse(r api.PackRequest) error {
+// reuse finds the source of the unpacked part: the newest version that is not rolled back.
+func (p *builder) reuse(r api.BuildRequest) error {
 	name := p.osimage.Name
 	refuse := func(format string, args ...any) error {
 		return inventory.Errorf(inventory.KindRefused, "osimage", name, format, args...)
 	}
-	if r.Tree && r.Boot {
+	if r.ImageDir && r.Boot {
 		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "choose only the image or only the boot files: without an option, both are built")
 	}
 	newest, ok := inventory.NewestVersion(p.start, p.osimage)
@@ -31,18 +31,18 @@ func (p *packer) reuse(r api.PackRequest) error {
 	switch {
 	case !here:
 		return refuse("this head does not hold version %s of osimage '%s' yet: wait for it, or build where it was built", newest.ID, name)
-	case r.Tree:
+	case r.ImageDir:
 		p.oldBoot = newest
 	default:
-		p.oldTree = newest
+		p.oldImageDir = newest
 	}
 	return nil
 }
 
 // checkKernel refuses a version whose kernel may not fit its modules.
-// The check reads the tree, so a second call finds a kernel that was replaced during the pack.
-func checkKernel(p *packer, v *inventory.ImageVersion) error {
-	if p.oldBoot == nil && p.oldTree == nil && v.Kernel.SHA256 == "" {
+// The check reads the image directory, so a second call finds a kernel that was replaced during the build.
+func checkKernel(p *builder, v *inventory.ImageVersion) error {
+	if p.oldBoot == nil && p.oldImageDir == nil && v.Kernel.SHA256 == "" {
 		return nil // nothing to compare yet
 	}
 	h := sha256.New()
@@ -55,17 +55,17 @@ func checkKernel(p *packer, v *inventory.ImageVersion) error {
 		return k.MayKeepBoot(p.osimage.Name, p.oldBoot)
 	case v.Kernel.SHA256 != "" && v.Kernel.SHA256 != k.SHA256:
 		return fmt.Errorf("%s has changed during the build: build again", p.kernel.Image)
-	case p.oldTree != nil:
+	case p.oldImageDir != nil:
 		k.Modules = moduleFingerprints(p.osimage.Path)[k.Version]
-		return k.MayKeepRoot(p.osimage.Name, p.oldTree)
+		return k.MayKeepRoot(p.osimage.Name, p.oldImageDir)
 	}
 	return nil
 }
 
-// moduleFingerprints returns a hash of the names, sizes and times of the modules, for each readable kernel of a tree.
-func moduleFingerprints(tree string) map[string]string {
+// moduleFingerprints returns a hash of the names, sizes and times of the modules, for each readable kernel of an image directory.
+func moduleFingerprints(imageDir string) map[string]string {
 	sums := map[string]string{}
-	kernels, _ := initrd.Kernels(tree) // a kernel without a fingerprint fits no other version
+	kernels, _ := initrd.Kernels(imageDir) // a kernel without a fingerprint fits no other version
 	for _, k := range kernels {
 		h := sha256.New()
 		err := fs.WalkDir(os.DirFS(k.Modules), ".", func(path string, d fs.DirEntry, err error) error {

@@ -57,10 +57,10 @@ func secretContents(inv *inventory.Inventory) (contents [][]byte) {
 	return contents
 }
 
-// minCopy is the size in bytes from which a secret counts at any path of a tree. Shorter contents can be equal by chance.
+// minCopy is the size in bytes from which a secret counts at any path of an image directory. Shorter contents can be equal by chance.
 const minCopy = 16
 
-// checkNoSecret refuses a tree with the content of a secret file. A grab may have copied the file before it became secret.
+// checkNoSecret refuses an image directory with the content of a secret file. A grab may have copied the file before it became secret.
 func checkNoSecret(inv *inventory.Inventory, o *inventory.OSImage) error {
 	bySize := map[int64][]inventory.File{}
 	for _, f := range secretFiles(inv) {
@@ -80,7 +80,7 @@ func checkNoSecret(inv *inventory.Inventory, o *inventory.OSImage) error {
 	}
 	return filepath.WalkDir(o.Path+"/", func(file string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
-			return nil //nolint:nilerr // the pack reports what it cannot read
+			return nil //nolint:nilerr // the build reports what it cannot read
 		}
 		if info, err := d.Info(); err == nil {
 			return checkNoCopy(o, file, bySize[info.Size()]...)
@@ -89,7 +89,7 @@ func checkNoSecret(inv *inventory.Inventory, o *inventory.OSImage) error {
 	})
 }
 
-// checkNoCopy compares a file of a tree with secret files.
+// checkNoCopy compares a file of an image directory with secret files.
 func checkNoCopy(o *inventory.OSImage, file string, secrets ...inventory.File) error {
 	for _, f := range secrets {
 		content, _ := f.Bytes() // the heads store only valid contents

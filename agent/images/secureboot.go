@@ -14,9 +14,9 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// packSigned adds the shim and the signed GRUB of the tree to a version, so that a group can select them without a new pack.
-// packSigned warns only if a group of the osimage uses Secure Boot, or if the tree has a shim.
-func (p *packer) packSigned(ctx context.Context, v *inventory.ImageVersion) (err error) {
+// buildSigned adds the shim and the signed GRUB of the image directory to a version, so that a group can select them without a new build.
+// buildSigned warns only if a group of the osimage uses Secure Boot, or if the image directory has a shim.
+func (p *builder) buildSigned(ctx context.Context, v *inventory.ImageVersion) (err error) {
 	found := imagecheck.FindSigned(p.osimage.Path, p.store.Path(v.Kernel.SHA256))
 	s := &v.SecureBoot
 	*s = inventory.SignedBoot{Arch: found.Arch, Problem: found.Problem, NoHTTP: found.NoHTTP, LinuxEFI: found.LinuxEFI, UnsignedKernel: found.UnsignedKernel}
@@ -42,18 +42,18 @@ func (p *packer) packSigned(ctx context.Context, v *inventory.ImageVersion) (err
 }
 
 // unsignedModules names the modules without a signature. See kmod.Kernel.Unsigned for all.
-func (p *packer) unsignedModules(ctx context.Context, v *inventory.ImageVersion, all bool) (string, error) {
+func (p *builder) unsignedModules(ctx context.Context, v *inventory.ImageVersion, all bool) (string, error) {
 	s := step{name: "signatures", settings: []setting{{"the kernel", fmt.Sprint(p.kernel.Version, all)}}}
 	s.run = func(recorder *inputs.Recorder) (stepResult, error) {
-		names, err := p.findUnsigned(ctx, kmod.Tree{Dir: p.osimage.Path, Observer: recorder}, all)
+		names, err := p.findUnsigned(ctx, kmod.ImageDir{Dir: p.osimage.Path, Observer: recorder}, all)
 		return stepResult{Artifact: v.Kernel, Findings: names}, err
 	}
 	result, err := p.quietResult(s)
 	return plural.List(result.Findings), err
 }
 
-func (p *packer) findUnsigned(ctx context.Context, tree kmod.Tree, all bool) ([]string, error) {
-	kernel, err := kmod.Open(tree, p.kernel.Version)
+func (p *builder) findUnsigned(ctx context.Context, imageDir kmod.ImageDir, all bool) ([]string, error) {
+	kernel, err := kmod.Open(imageDir, p.kernel.Version)
 	if err != nil {
 		return nil, nil //nolint:nilerr // the build of the initrd reports a kernel without modules
 	}

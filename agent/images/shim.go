@@ -9,7 +9,7 @@ import (
 )
 
 // checkShim records the CAs of a new shim, and warns if nodes may not trust them.
-func (p *packer) checkShim(s *inventory.SignedBoot) {
+func (p *builder) checkShim(s *inventory.SignedBoot) {
 	if s.Shim.SHA256 == "" {
 		return
 	}
@@ -22,7 +22,7 @@ func (p *packer) checkShim(s *inventory.SignedBoot) {
 }
 
 // shimCAs returns the recorded CAs of a shim. Without a record, as in a version of an earlier format, it reads the stored file.
-func (p *packer) shimCAs(s inventory.SignedBoot) (issuers, chains []string) {
+func (p *builder) shimCAs(s inventory.SignedBoot) (issuers, chains []string) {
 	if s.Shim.SHA256 == "" || len(s.ShimIssuers) > 0 {
 		return s.ShimIssuers, s.ShimChains
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/clustervision/luna/test/imagetest"
 )
 
-func TestPackWarnsOfLostCA(t *testing.T) {
-	p := packerWithoutDracut(t, "", imagetest.KernelModule(t))
+func TestBuildWarnsOfLostCA(t *testing.T) {
+	p := builderWithoutDracut(t, "", imagetest.KernelModule(t))
 	p.osimage.ID = 1
 	tx := inventory.Empty().Begin()
 	tx.Put(p.osimage)
@@ -31,11 +31,11 @@ func TestPackWarnsOfLostCA(t *testing.T) {
 	}
 	unpacked := tx.Commit(1)
 	p.start = unpacked
-	pack := func(shim string, loses, isRefused bool) inventory.ImageVersion {
+	build := func(shim string, loses, isRefused bool) inventory.ImageVersion {
 		t.Helper()
 		imagetest.Write(t, p.osimage.Path, map[string]string{"usr/lib/shim/shimx64.efi.signed": shim})
 		p.warnings = nil
-		v, err := p.pack(t.Context())
+		v, err := p.build(t.Context())
 		imagetest.Must(t, err)
 		got := strings.Join(p.warnings, "\n")
 		if strings.Contains(got, "no longer signed under '2011',") != loses || strings.Contains(got, "Secure Boot on old will") != isRefused {
@@ -51,17 +51,17 @@ func TestPackWarnsOfLostCA(t *testing.T) {
 		p.start = tx.Commit(2)
 	}
 	newer := imagetest.SignedProgram(t, "2023")
-	first := pack(imagetest.SignedProgram(t, "2011", "2023"), false, false)
+	first := build(imagetest.SignedProgram(t, "2011", "2023"), false, false)
 
 	elsewhere := first // only other heads hold the file
 	elsewhere.SecureBoot.Shim.SHA256 = strings.Repeat("a", 64)
 	publish(elsewhere)
-	pack(newer, true, true)
+	build(newer, true, true)
 
 	first.SecureBoot.ShimIssuers = nil // as in format 8
 	publish(first)
-	second := pack(newer, true, true)
+	second := build(newer, true, true)
 
 	publish(second)
-	pack(newer, false, true)
+	build(newer, false, true)
 }

@@ -16,15 +16,15 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// step is a slow part of a pack, such as the build of an initrd. Its result depends only on its settings, on what it reads
-// from the tree, and on this program. So the head keeps the last result of each step of an osimage, with these inputs.
+// step is a slow part of a build, such as the build of an initrd. Its result depends only on its settings, on what it reads
+// from the image directory, and on this program. So the head keeps the last result of each step of an osimage, with these inputs.
 type step struct {
 	name     string // for example "small initrd"
 	settings []setting
 	run      func(*inputs.Recorder) (stepResult, error)
 }
 
-// setting is an input that does not come from the tree. Name completes the sentence "... has changed".
+// setting is an input that does not come from the image directory. Name completes the sentence "... has changed".
 type setting struct{ Name, Value string }
 
 type stepResult struct {
@@ -55,11 +55,11 @@ func hashFile(path string) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), err
 }
 
-func (p *packer) subject(s step) string { return p.osimage.Name + "/" + s.name }
+func (p *builder) subject(s step) string { return p.osimage.Name + "/" + s.name }
 
 // keptResult returns the last result of a step if it is still valid. Otherwise the reason tells what has changed. The reason is
 // "" if the head has no result, or if the user wants a rebuild.
-func (p *packer) keptResult(s step) (kept *stepResult, reason string) {
+func (p *builder) keptResult(s step) (kept *stepResult, reason string) {
 	var last stepNote
 	stored := artifact.NotesOf(p.store).Load(p.subject(s))
 	if p.rebuild || gob.NewDecoder(bytes.NewReader(stored)).Decode(&last) != nil {
@@ -83,7 +83,7 @@ func (p *packer) keptResult(s step) (kept *stepResult, reason string) {
 }
 
 // quietResult returns the kept or the new result of a step, without telling the user which.
-func (p *packer) quietResult(s step) (stepResult, error) {
+func (p *builder) quietResult(s step) (stepResult, error) {
 	if kept, _ := p.keptResult(s); kept != nil {
 		return *kept, nil
 	}
@@ -91,7 +91,7 @@ func (p *packer) quietResult(s step) (stepResult, error) {
 }
 
 // runStep runs a step, and keeps its result. progress receives the size of each file that the step reads.
-func (p *packer) runStep(s step, progress func(bytes int64)) (stepResult, error) {
+func (p *builder) runStep(s step, progress func(bytes int64)) (stepResult, error) {
 	recorder := inputs.NewRecorder(p.osimage.Path, progress)
 	self, err := program()
 	recorder.Doubt(err)

@@ -26,28 +26,28 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// bootResult is what a pack of the boot files gives.
+// bootResult is what a build of the boot files gives.
 type bootResult struct {
 	Version  inventory.ImageVersion
 	Warnings []string
 }
 
-// packBootFiles packs with a copy of p, and also returns the messages.
-func packBootFiles(t *testing.T, p packer) (r bootResult, messages string, err error) {
+// buildBootFiles builds with a copy of p, and also returns the messages.
+func buildBootFiles(t *testing.T, p builder) (r bootResult, messages string, err error) {
 	p.progress = func(e api.JobEvent) {
 		if e.Message != "" {
 			messages += e.Message + "\n"
 		}
 	}
-	err = p.packBoot(t.Context(), &r.Version)
+	err = p.buildBoot(t.Context(), &r.Version)
 	r.Warnings = p.warnings
 	return r, messages, err
 }
 
-// packAndCompare packs, and compares initrds that the pack has kept with those of a forced rebuild.
-func packAndCompare(t *testing.T, p packer) (r bootResult, messages string) {
+// buildAndCompare builds, and compares initrds that the build has kept with those of a forced rebuild.
+func buildAndCompare(t *testing.T, p builder) (r bootResult, messages string) {
 	t.Helper()
-	r, messages, err := packBootFiles(t, p)
+	r, messages, err := buildBootFiles(t, p)
 	imagetest.Must(t, err)
 	if !strings.Contains(messages, "up to date") {
 		return r, messages
@@ -57,7 +57,7 @@ func packAndCompare(t *testing.T, p packer) (r bootResult, messages string) {
 		unwanted = "the small initrd is up to date" // dracut has just run
 		imagetest.Must(t, os.Remove(p.store.Path(r.Version.SmallInitrd.SHA256)))
 	}
-	forced, said, err := packBootFiles(t, p)
+	forced, said, err := buildBootFiles(t, p)
 	imagetest.Must(t, err)
 	if strings.Contains(said, unwanted) {
 		t.Fatalf("a forced rebuild says:\n%s", said)
@@ -69,7 +69,7 @@ func packAndCompare(t *testing.T, p packer) (r bootResult, messages string) {
 }
 
 func TestReasonsForABuild(t *testing.T) {
-	p := packerWithoutDracut(t, "", imagetest.KernelModule(t))
+	p := builderWithoutDracut(t, "", imagetest.KernelModule(t))
 	var last bootResult
 	write := func(name string) func() {
 		return func() { imagetest.Write(t, p.osimage.Path, map[string]string{name: "\nCONFIG_RD_ZSTD=y\n"}) }
@@ -111,7 +111,7 @@ func TestReasonsForABuild(t *testing.T) {
 	} {
 		c.change()
 		var messages string
-		last, messages = packAndCompare(t, *p)
+		last, messages = buildAndCompare(t, *p)
 		if !strings.Contains(messages, c.want+"\n") {
 			t.Errorf("change %d: got\n%swant %q", i, messages, c.want)
 		}
@@ -119,8 +119,8 @@ func TestReasonsForABuild(t *testing.T) {
 }
 
 func TestSignaturesAreCheckedAfterAChange(t *testing.T) {
-	p := packerWithoutDracut(t, "", imagetest.KernelModule(t))
-	r, _ := packAndCompare(t, *p)
+	p := builderWithoutDracut(t, "", imagetest.KernelModule(t))
+	r, _ := buildAndCompare(t, *p)
 	checks := 0
 	p.progress = func(api.JobEvent) { checks++ }
 	expect := func(want string, wantChecks int) {
@@ -135,12 +135,12 @@ func TestSignaturesAreCheckedAfterAChange(t *testing.T) {
 	expect("", 2)
 }
 
-// debianPacker returns a packer for a Debian tree with dracut, a vendor's driver with firmware, and microcode.
-func debianPacker(t *testing.T) *packer {
+// debianBuilder returns a builder for a Debian image directory with dracut, a vendor's driver with firmware, and microcode.
+func debianBuilder(t *testing.T) *builder {
 	t.Helper()
 	imagetest.NeedRoot(t)
 	debian, version := imagetest.SmallDebianTree(t)
-	p := packerWithoutDracut(t, "", "")
+	p := builderWithoutDracut(t, "", "")
 	p.mesh.Config.DataDir = t.TempDir()
 	p.osimage.Path = debian
 	p.osimage.KernModules = "nosuchdriver" // causes a warning
@@ -162,7 +162,7 @@ hide() { touch -r "$1" /time; printf %04d $N | dd of="$1" conv=notrunc status=no
 toggle() { if [ -e "$1" ]; then mv "$1" "/${1##*/}.off"; else mv "/${1##*/}.off" "$1"; fi; }
 `
 
-// unrelated is the kind of treeChanges after which a pack must keep both initrds.
+// unrelated is the kind of treeChanges after which a build must keep both initrds.
 const unrelated = "unrelated files"
 
 // treeChanges are commands for a chroot, by their kind. They work in any order.
@@ -218,15 +218,15 @@ func TestKeptInitrdsEqualARebuild(t *testing.T) {
 			scripts = append(scripts, all[i])
 		}
 	}
-	p := debianPacker(t)
-	_, messages := packAndCompare(t, *p)
+	p := debianBuilder(t)
+	_, messages := buildAndCompare(t, *p)
 	if messages != "building the complete initrd\nbuilding the small initrd\n" {
 		t.Errorf("the first pack says:\n%s", messages)
 	}
 	for _, i := range random.Perm(len(scripts)) {
 		t.Log(scripts[i])
 		imagetest.Run(t, "chroot", p.osimage.Path, "sh", "-ec", changeTools+scripts[i], "sh", fmt.Sprint(i), p.kernel.Version)
-		r, messages := packAndCompare(t, *p)
+		r, messages := buildAndCompare(t, *p)
 		t.Log(messages)
 		if slices.Contains(treeChanges[unrelated], scripts[i]) && strings.Contains(messages, "building") {
 			t.Error("the pack has built an initrd without need")
@@ -238,10 +238,10 @@ func TestKeptInitrdsEqualARebuild(t *testing.T) {
 }
 
 func TestLogOfAFailedDracut(t *testing.T) {
-	p := debianPacker(t)
+	p := debianBuilder(t)
 	imagetest.Write(t, p.osimage.Path, map[string]string{"usr/bin/dracut": "#!/bin/sh\necho first line; echo 'dracut[F]: last line'; exit 1\n"})
 	for _, p.verbose = range []bool{false, true} {
-		_, messages, err := packBootFiles(t, *p)
+		_, messages, err := buildBootFiles(t, *p)
 		if err == nil || !strings.Contains(err.Error(), "last line") || strings.Count(messages, "first line\n") != 1 {
 			t.Errorf("verbose=%v: got %v after\n%s", p.verbose, err, messages)
 		}

@@ -68,7 +68,7 @@ func (i *Images) recordTest(ctx context.Context, image inventory.ID, report *api
 }
 
 // test tests a version before its publication. Without options, test only warns of an earlier failure.
-func (p *packer) test(ctx context.Context, v inventory.ImageVersion, options *api.TestOptions) (err error) {
+func (p *builder) test(ctx context.Context, v inventory.ImageVersion, options *api.TestOptions) (err error) {
 	if options == nil {
 		failed := func(r inventory.TestResult) bool { return r.Version == v.ID && !r.Passed }
 		if slices.ContainsFunc(inventory.TestResults(p.start, p.osimage.ID), failed) {
@@ -89,7 +89,7 @@ func (p *packer) test(ctx context.Context, v inventory.ImageVersion, options *ap
 }
 
 // recordTest stores the results. An import adds a new osimage only with its version.
-func (p *packer) recordTest(ctx context.Context) {
+func (p *builder) recordTest(ctx context.Context) {
 	if o, ok := p.mesh.View().OSImage(p.osimage.Name); ok {
 		p.Images.recordTest(ctx, o.ID, p.report, p.progress)
 	}

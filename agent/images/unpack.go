@@ -17,14 +17,14 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// UnpackImage replaces the tree of an osimage with the files of a version. An artifact has everything of a tree except
-// sockets, so a pack of the new tree gives the same tar.
+// UnpackImage replaces the image directory of an osimage with the files of a version. An artifact has everything of an image directory except
+// sockets, so a build of the new image directory gives the same tar.
 func (i *Images) UnpackImage(ctx context.Context, by inventory.Asker, name string, r api.UnpackImageRequest, progress func(api.JobEvent)) error {
 	v, err := heldVersion(i, name, r.Version)
 	if err != nil {
 		return err
 	}
-	j, err := startTreeJob(ctx, i, by, name, r.Path, progress)
+	j, err := startImageDirJob(ctx, i, by, name, r.Path, progress)
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func (i *Images) UnpackImage(ctx context.Context, by inventory.Asker, name strin
 	return nil
 }
 
-// heldVersion returns a version whose tree the local head holds. id is "" for the newest version.
+// heldVersion returns a version whose image directory the local head holds. id is "" for the newest version.
 func heldVersion(i *Images, name, id string) (*inventory.ImageVersion, error) {
 	inv := i.mesh.View()
 	o, ok := inv.OSImage(name)
@@ -78,7 +78,7 @@ func heldVersion(i *Images, name, id string) (*inventory.ImageVersion, error) {
 }
 
 // unpack does the steps of UnpackImage, and returns the last event.
-func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, r api.UnpackImageRequest) (last api.JobEvent, err error) {
+func (j *imageDirJob) unpack(ctx context.Context, v *inventory.ImageVersion, r api.UnpackImageRequest) (last api.JobEvent, err error) {
 	file, err := os.Open(j.store.Path(v.Root.SHA256))
 	if err != nil {
 		return last, err
@@ -91,7 +91,7 @@ func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, r api.U
 			return last, err
 		}
 		if same {
-			return api.JobEvent{Phase: api.JobDone, Message: "the image directory has the files of version " + v.ID + " already"}, source.WriteOrigin(j.Tree, origin)
+			return api.JobEvent{Phase: api.JobDone, Message: "the image directory has the files of version " + v.ID + " already"}, source.WriteOrigin(j.ImageDir, origin)
 		}
 	}
 	if !r.Force {

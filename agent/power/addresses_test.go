@@ -343,7 +343,7 @@ func (r *room) boot(m *machine) {
 	r.report(n.ID, token)
 	g, _ := inv.GroupByID(n.Group)
 	token.Run, token.FinishedBoots = fmt.Sprint(r.index), inv.FinishedBoots(n.ID)+1
-	m.installer = &installer{node: n.ID, token: token, toDisk: g.Name == "disk", order: inv.PendingReinstallation(n).Order}
+	m.installer = &installer{node: n.ID, token: token, toDisk: g.Name == "disk", order: inv.PendingReinstallation(n).Request}
 	p := boot.OutlineOf(inv, n).Plan
 	m.installer.bmc = p.BMC.Address.Addr()
 	for iface, a := range inv.AddressesOf(n) {
@@ -371,7 +371,7 @@ func (r *room) finish(m *machine) {
 	m.memory, m.runs, m.installer, m.disk = in.addresses, true, nil, nil
 	if in.toDisk {
 		m.disk = in.addresses
-		s.Disks = inventory.DiskStatus{MAC: m.mac, Bootable: true, Order: in.order}
+		s.Disks = inventory.DiskStatus{MAC: m.mac, Bootable: true, Request: in.order}
 	}
 	r.t.Logf("%s runs with %v, BMC %v", m.name, m.memory, m.bmc)
 	s.Stage, s.Number = plan.StageSuccess, 2

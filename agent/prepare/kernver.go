@@ -12,10 +12,10 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// treeTimeout limits the time for which the status waits for trees, which can be on a file server that does not answer.
-const treeTimeout = time.Second
+// imageDirTimeout limits the time for which the status waits for image directories, which can be on a file server that does not answer.
+const imageDirTimeout = time.Second
 
-// KernelNotices returns a warning for each new kernver that is missing in the local tree of its osimage.
+// KernelNotices returns a warning for each new kernver that is missing in the local image directory of its osimage.
 func KernelNotices(c inventory.Command, before, _ *inventory.Inventory) (all []string, err error) {
 	a, _ := c.(inventory.Apply)
 	for _, name := range a.Document.OSImages.Names() {
@@ -33,7 +33,7 @@ func KernelNotices(c inventory.Command, before, _ *inventory.Inventory) (all []s
 
 // MissingKernels returns the warnings of KernelNotices for all stored osimages.
 func (k *Preparer) MissingKernels(ctx context.Context) []string {
-	ctx, cancel := context.WithTimeout(ctx, treeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, imageDirTimeout)
 	defer cancel()
 	select {
 	case k.reading <- struct{}{}:
@@ -57,14 +57,14 @@ func (k *Preparer) MissingKernels(ctx context.Context) []string {
 	}
 }
 
-func missingKernel(osimage, tree, version string) []string {
+func missingKernel(osimage, imageDir, version string) []string {
 	if version == "" || version == anyKernel {
 		return nil
 	}
-	kernels, err := initrd.Kernels(tree)
+	kernels, err := initrd.Kernels(imageDir)
 	have := versions(kernels)
-	if err != nil || slices.Contains(have, version) { // an error: the tree is on a remote head, or packing reports the error
+	if err != nil || slices.Contains(have, version) { // an error: the image directory is on a remote head, or building reports the error
 		return nil
 	}
-	return []string{fmt.Sprintf("osimage '%s' cannot be built with kernver %s: %s has no such kernel, it has %s", osimage, version, tree, strings.Join(have, ", "))}
+	return []string{fmt.Sprintf("osimage '%s' cannot be built with kernver %s: %s has no such kernel, it has %s", osimage, version, imageDir, strings.Join(have, ", "))}
 }

@@ -22,7 +22,7 @@ import (
 type Preparer struct {
 	dataDir string
 	machine *fsm.Machine
-	reading chan struct{} // full while MissingKernels reads trees
+	reading chan struct{} // full while MissingKernels reads image directories
 }
 
 // New returns a Preparer. Images must not contain the data directory.
@@ -31,7 +31,7 @@ func New(dataDir string, machine *fsm.Machine) *Preparer {
 }
 
 // Prepare completes a command, and refuses a command with invalid local paths or names. A document of a whole site
-// (luna apply) can name trees, users and directories of other heads: the local head checks them only for a command
+// (luna apply) can name image directories, users and directories of other heads: the local head checks them only for a command
 // that adds or changes single objects.
 func (k *Preparer) Prepare(_ context.Context, c inventory.Command) (inventory.Command, error) {
 	if err := c.Validate(); err != nil {
@@ -74,7 +74,7 @@ func (k *Preparer) Prepare(_ context.Context, c inventory.Command) (inventory.Co
 	return a, nil
 }
 
-// osimage checks the tree of an osimage, and completes a new osimage.
+// osimage checks the image directory of an osimage, and completes a new osimage.
 func (k *Preparer) osimage(name string, p inventory.Patch[inventory.OSImageSettings], mode inventory.Mode) (inventory.Patch[inventory.OSImageSettings], error) {
 	if mode == inventory.ModeAdd && p.Has("path") {
 		kernel, err := Kernel(name, p.Value.Path, p.Value.KernVer)
@@ -87,7 +87,7 @@ func (k *Preparer) osimage(name string, p inventory.Patch[inventory.OSImageSetti
 		p = p.Or(inventory.Given(inventory.OSImageSettings{GrabExcludeList: source.DefaultGrabExclude}))
 	}
 	if p.Has("path") {
-		return p, k.Tree(name, p.Value.Path)
+		return p, k.ImageDir(name, p.Value.Path)
 	}
 	return p, nil
 }
@@ -129,28 +129,28 @@ func isDir(path string) bool {
 // anyKernel is the kernel version for the newest kernel, as in Luna 1.2.
 const anyKernel = "ANY"
 
-// Directory refuses a tree missing on the local head.
-func Directory(osimage, tree string) error {
-	if !isDir(tree) {
-		return inventory.Errorf(inventory.KindInvalid, "osimage", osimage, "'%s' is not a valid directory on this head", tree)
+// Directory refuses an image directory missing on the local head.
+func Directory(osimage, imageDir string) error {
+	if !isDir(imageDir) {
+		return inventory.Errorf(inventory.KindInvalid, "osimage", osimage, "'%s' is not a valid directory on this head", imageDir)
 	}
 	return nil
 }
 
-// Kernel returns the kernel of the given version in the tree of an osimage, or the newest kernel for "".
-func Kernel(osimage, tree, version string) (initrd.Kernel, error) {
+// Kernel returns the kernel of the given version in the image directory of an osimage, or the newest kernel for "".
+func Kernel(osimage, imageDir, version string) (initrd.Kernel, error) {
 	refuse := func(format string, args ...any) (initrd.Kernel, error) {
 		return initrd.Kernel{}, inventory.Errorf(inventory.KindInvalid, "osimage", osimage, format, args...)
 	}
-	if !isDir(tree) {
-		return refuse("'%s' is not a valid directory", tree)
+	if !isDir(imageDir) {
+		return refuse("'%s' is not a valid directory", imageDir)
 	}
-	kernels, err := initrd.Kernels(tree)
+	kernels, err := initrd.Kernels(imageDir)
 	if errors.Is(err, initrd.ErrNoKernel) {
-		if nested := imagecheck.Nested(tree); nested != "" {
-			return refuse("No kernels installed in '%s': the system is below the directory '%s', so add this directory to the path", tree, nested)
+		if nested := imagecheck.Nested(imageDir); nested != "" {
+			return refuse("No kernels installed in '%s': the system is below the directory '%s', so add this directory to the path", imageDir, nested)
 		}
-		return refuse("No kernels installed in '%s': install linux-image-amd64 (Debian) or kernel (RHEL family) there", tree)
+		return refuse("No kernels installed in '%s': install linux-image-amd64 (Debian) or kernel (RHEL family) there", imageDir)
 	}
 	if err != nil {
 		return refuse("%v", err)
@@ -172,7 +172,7 @@ func versions(kernels []initrd.Kernel) []string {
 	return list
 }
 
-// Kernels returns the kernel versions in the osimage's tree on the local head, the newest first.
+// Kernels returns the kernel versions in the osimage's image directory on the local head, the newest first.
 func (k *Preparer) Kernels(osimage string) ([]string, error) {
 	o, ok := k.machine.View().OSImage(osimage)
 	if !ok {

@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// splitLayout returns declared disks with masked mount options, and the values in these options. A text with mount options also
+// splitLayout returns disk layouts with masked mount options, and the values in these options. A text with mount options also
 // loses its comments, which may have earlier options.
 func splitLayout(text string) (public string, values []string) {
 	if !strings.Contains(text, "options") {

@@ -16,7 +16,7 @@ const (
 	password      // the whole value is a secret, however short
 	prose         // a secret can be anywhere in the text
 	options       // kernel options, of which the values are prose
-	layout        // declared disks, of which the values of mount options are prose
+	layout        // disk layouts, of which the values of mount options are prose
 	content       // each part is a secret, if the file is or was secret
 )
 

@@ -57,8 +57,8 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 			d.Refusal = err.Error()
 		}
 		if g, ok := inv.GroupByID(n.Group); ok {
-			if v, err := inv.TargetVersion(g, n); err == nil {
-				d.Wanted = v.ID
+			if v, err := inv.IntendedVersion(g, n); err == nil {
+				d.Target = v.ID
 				d.Rollback = canary.Rollback(inv, g, n)
 			}
 		}
@@ -81,7 +81,7 @@ func netbootOf(inv *inventory.Inventory, n *inventory.Node) string {
 	return ""
 }
 
-// Kexec returns what a node needs to start its wanted version by kexec.
+// Kexec returns what a node needs to start its target version by kexec.
 func (s *Steps) Kexec(n *inventory.Node) (api.Kexec, error) {
 	inv := s.mesh.View()
 	k, err := boot.KexecOf(boot.Site{Inventory: inv, Live: s.mesh.Serves}, n)

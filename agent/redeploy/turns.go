@@ -40,7 +40,7 @@ func (s *Steps) AddStandings(inv *inventory.Inventory, all []api.Deployment, ask
 		d := &all[i]
 		n, _ := inv.Node(d.State.Name)
 		d.Standing = view.Standing(n)
-		d.Wanted = d.Standing.System.Version
+		d.Target = d.Standing.System.Version
 		if !asksForTurns && d.Refusal == "" {
 			d.Refusal = view.Refusal(n)
 		}

@@ -20,7 +20,7 @@ func setFirstRange(n *api.Network) {
 	}
 }
 
-// initrdOf returns the initrd for the next boot of a node, or nil if the node has no wanted version.
+// initrdOf returns the initrd for the next boot of a node, or nil if the node has no target version.
 func initrdOf(inv *inventory.Inventory, n *inventory.Node) *api.Initrd {
 	if entry, ok := inv.NextNetboot(n); ok {
 		return &api.Initrd{Kind: method.None, Reason: "the node boots netboot entry " + entry.Name}
@@ -29,7 +29,7 @@ func initrdOf(inv *inventory.Inventory, n *inventory.Node) *api.Initrd {
 	if !ok {
 		return nil
 	}
-	v, err := inv.WantedVersion(g, n)
+	v, err := inv.TargetVersion(g, n)
 	if err != nil {
 		return nil
 	}
@@ -83,7 +83,7 @@ func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) api.OSImage {
 		use := uses[v.ID]
 		w := api.Version{
 			ID: v.ID, Created: v.Created, KernVer: v.KernVer, Arch: v.Arch, UnpackedSize: v.UnpackedSize, SHA256: v.Root.SHA256,
-			State: api.VersionReplicating, Heads: []string{}, OldInitrd: !v.TokenInInitrd, Serial: v.Serial, PackedBy: v.PackedBy,
+			State: api.VersionReplicating, Heads: []string{}, OldInitrd: !v.TokenInInitrd, Serial: v.Serial, BuiltBy: v.BuiltBy,
 			PinnedGroups: hostlist.Compress(use.Groups), PinnedNodes: hostlist.Compress(use.Nodes),
 			Running: hostlist.Compress(use.Running), Outdated: hostlist.Compress(use.Outdated),
 		}
@@ -102,8 +102,8 @@ func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) api.OSImage {
 		switch {
 		case boots != nil && boots.ID == v.ID:
 			w.State = api.VersionBoots
-		case o.IsWithdrawn(v.ID):
-			w.State = api.VersionWithdrawn
+		case o.IsRolledBack(v.ID):
+			w.State = api.VersionRolledBack
 		case v.Ready:
 			w.State = api.VersionReady
 		}
@@ -175,7 +175,7 @@ func groupOf(inv *inventory.Inventory, g *inventory.Group) api.Group {
 type nodeRenderer struct {
 	inv    *inventory.Inventory
 	groups map[inventory.ID]*groupOfNodes
-	wanted history.Wanted
+	target history.Target
 
 	settings *outdated.Comparison
 }
@@ -188,7 +188,7 @@ type groupOfNodes struct {
 }
 
 func newNodeRenderer(inv *inventory.Inventory) *nodeRenderer {
-	return &nodeRenderer{inv, map[inventory.ID]*groupOfNodes{}, history.NewWanted(inv), outdated.Compare(inv)}
+	return &nodeRenderer{inv, map[inventory.ID]*groupOfNodes{}, history.NewTarget(inv), outdated.Compare(inv)}
 }
 
 func (r *nodeRenderer) group(id inventory.ID) *groupOfNodes {
@@ -207,9 +207,9 @@ func (r *nodeRenderer) group(id inventory.ID) *groupOfNodes {
 // node renders a node with its replicated status. Only the head with the report of a running download knows the
 // percentage: see fillProgress.
 func (r *nodeRenderer) node(n *inventory.Node) api.Node {
-	g, wanted := r.group(n.Group), r.wanted.Of(n)
+	g, target := r.group(n.Group), r.target.Of(n)
 	out := api.Node{
-		Name: n.Name, Group: g.name, MAC: n.MAC, Hostname: inventory.FullName(n.Name, g.domain), OSImage: g.osimage, OSImageVersion: wanted, WantedVersion: wanted,
+		Name: n.Name, Group: g.name, MAC: n.MAC, Hostname: inventory.FullName(n.Name, g.domain), OSImage: g.osimage, OSImageVersion: target, TargetVersion: target,
 		Interfaces: make(map[string]inventory.Addresses, len(g.interfaces)), Switch: nameOf(r.inv.SwitchByID(n.Switch)), NodeSettings: n.NodeSettings,
 	}
 	out.OtherMACs = append([]inventory.MAC{}, n.OtherMACs...)

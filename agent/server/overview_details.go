@@ -19,7 +19,7 @@ func isStarting(s state.NodeState, now time.Time) bool {
 }
 
 func progressOf(inv *inventory.Inventory, states []state.NodeState, now time.Time) (all []api.GroupProgress) {
-	wanted := history.NewWanted(inv)
+	target := history.NewTarget(inv)
 	groups := map[inventory.ID]*api.GroupProgress{}
 	for _, s := range states {
 		n, ok := inv.Node(s.Name)
@@ -27,9 +27,9 @@ func progressOf(inv *inventory.Inventory, states []state.NodeState, now time.Tim
 			continue // deleted a moment ago
 		}
 		if groups[n.Group] == nil {
-			groups[n.Group] = &api.GroupProgress{Group: nameOf(inv.GroupByID(n.Group)), Wanted: []string{}}
+			groups[n.Group] = &api.GroupProgress{Group: nameOf(inv.GroupByID(n.Group)), Target: []string{}}
 		}
-		countProgress(groups[n.Group], s, wanted.Of(n), now)
+		countProgress(groups[n.Group], s, target.Of(n), now)
 	}
 	for _, g := range groups {
 		all = append(all, *g)
@@ -38,10 +38,10 @@ func progressOf(inv *inventory.Inventory, states []state.NodeState, now time.Tim
 	return all
 }
 
-func countProgress(g *api.GroupProgress, s state.NodeState, wanted string, now time.Time) {
+func countProgress(g *api.GroupProgress, s state.NodeState, target string, now time.Time) {
 	g.Nodes++
-	if wanted != "" && !slices.Contains(g.Wanted, wanted) {
-		g.Wanted = append(g.Wanted, wanted)
+	if target != "" && !slices.Contains(g.Target, target) {
+		g.Target = append(g.Target, target)
 	}
 	switch {
 	case s.Maintenance != "":
@@ -52,7 +52,7 @@ func countProgress(g *api.GroupProgress, s state.NodeState, wanted string, now t
 	case s.State != state.Up && s.State != state.Booted:
 	case api.IsOutdated(s):
 		g.Outdated++
-	case wanted != "" && s.Version == wanted:
+	case target != "" && s.Version == target:
 		g.Current++
 	}
 }

@@ -55,7 +55,7 @@ func setPromotions(w *api.Version, inv *inventory.Inventory, o *inventory.OSImag
 	var groups []string
 	for g := range inv.Groups() {
 		unpinned := inventory.Group{ID: g.ID, OSImage: g.OSImage}
-		if target, err := inv.TargetVersion(&unpinned, nil); err == nil && target == v {
+		if intended, err := inv.IntendedVersion(&unpinned, nil); err == nil && intended == v {
 			groups = append(groups, g.Name)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/clustervision/luna/plan"
 )
 
-// diskUse returns the state of the disks of a new node in the group, or "" without declared disks.
+// diskUse returns the state of the disks of a new node in the group, or "" without a disk layout.
 func diskUse(g *inventory.Group) string {
 	if method.Root(g.GroupSettings) == plan.RootDisk {
 		return api.DisksInstall
@@ -30,33 +30,33 @@ func disksOf(inv *inventory.Inventory, n *inventory.Node, use string) *api.NodeD
 	if use == "" {
 		return nil
 	}
-	order := inv.PendingReinstallation(n)
+	request := inv.PendingReinstallation(n)
 	if inv.IsInstalled(n) {
 		use = api.DisksInstalled
-	} else if use == api.DisksInstall && order.Replaces() {
+	} else if use == api.DisksInstall && request.Replaces() {
 		use = api.DisksReinstall
 	}
-	return &api.NodeDisks{State: use, Wipe: order.Wipe, EraseKept: order.EraseKept, Erase: order.Erase, Adopt: order.Adopt, EraseOthers: order.EraseOthers}
+	return &api.NodeDisks{State: use, Wipe: request.Wipe, ErasePreserved: request.ErasePreserved, Erase: request.Erase, Adopt: request.Adopt, EraseOthers: request.EraseOthers}
 }
 
-// diskRoutes registers the operations on declared disks.
+// diskRoutes registers the operations on a disk layout.
 func diskRoutes(s *Server) {
 	on(s, api.RoleOperator, "POST", "/v1/nodes/{name}/reinstall", "Reinstall nodes with a disk layout at their next boot", func(ctx context.Context, in *change[api.Reinstall]) (*body[api.Written], error) {
 		r := in.Body
 		if c := caller(ctx); r != (api.Reinstall{Cancel: r.Cancel}) && c.Role < api.RoleAdmin {
 			return nil, denied(c, api.RoleAdmin)
 		}
-		return orderDisks(ctx, s, in.Name, inventory.ReinstallNodes{
-			Wipe: r.Wipe, EraseOthers: r.EraseOthers, EraseKept: r.EraseKept, Erase: r.Erase, Adopt: r.Adopt, Cancel: r.Cancel,
+		return requestDisks(ctx, s, in.Name, inventory.ReinstallNodes{
+			Wipe: r.Wipe, EraseOthers: r.EraseOthers, ErasePreserved: r.ErasePreserved, Erase: r.Erase, Adopt: r.Adopt, Cancel: r.Cancel,
 		})
 	})
 	on(s, api.RoleAdmin, "POST", "/v1/nodes/{name}/adopt", "Give nodes the installation and the preserved file systems on their disks at their next boot", func(ctx context.Context, in *change[api.Adoption]) (*body[api.Written], error) {
-		return orderDisks(ctx, s, in.Name, inventory.ReinstallNodes{Adopt: true, KeepSystem: true})
+		return requestDisks(ctx, s, in.Name, inventory.ReinstallNodes{Adopt: true, KeepSystem: true})
 	})
 }
 
-// orderDisks gives the order c to a selection of nodes.
-func orderDisks(ctx context.Context, s *Server, selection string, c inventory.ReinstallNodes) (*body[api.Written], error) {
+// requestDisks gives the request c to a selection of nodes.
+func requestDisks(ctx context.Context, s *Server, selection string, c inventory.ReinstallNodes) (*body[api.Written], error) {
 	inv := s.Mesh.View()
 	nodes, err := selectNodes(inv, "", selection)
 	if err != nil {

@@ -106,7 +106,7 @@ func (s *Server) switches() {
 	})
 }
 
-// status returns the state of the cluster, with advice about the trees on the local head.
+// status returns the state of the cluster, with advice about the image directories on the local head.
 func (s *Server) status(ctx context.Context) (api.ClusterStatus, error) {
 	status, err := s.Reporter.Status(ctx)
 	status.Advice = append(status.Advice, s.Preparer.MissingKernels(ctx)...)

@@ -15,9 +15,9 @@ func testJobs(s *Server) {
 			return s.Images.TestImage(ctx, by, image, r, progress)
 		})
 	job(s, api.RoleAdmin, "/v1/osimages/{name}/tested-pack", "Build an osimage, and publish the version if it passes its test",
-		func(ctx context.Context, by inventory.Asker, image string, r api.PackRequest, progress func(api.JobEvent)) error {
+		func(ctx context.Context, by inventory.Asker, image string, r api.BuildRequest, progress func(api.JobEvent)) error {
 			r.Test = cmp.Or(r.Test, &api.TestOptions{})
-			return s.Images.Pack(ctx, by, image, r, progress)
+			return s.Images.Build(ctx, by, image, r, progress)
 		})
 	job(s, api.RoleAdmin, "/v1/osimages/{name}/tested-import", "Import an osimage if it passes its test",
 		func(ctx context.Context, by inventory.Asker, image string, r api.ImportImageRequest, progress func(api.JobEvent)) error {

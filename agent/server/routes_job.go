@@ -15,13 +15,13 @@ import (
 
 // jobs registers the long operations on osimages. The answer has a JobEvent in JSON on each line.
 func (s *Server) jobs() {
-	job(s, api.RoleAdmin, "/v1/osimages/{name}/pack", "Build a version from the directory of an osimage on this head", s.Images.Pack)
+	job(s, api.RoleAdmin, "/v1/osimages/{name}/pack", "Build a version from the directory of an osimage on this head", s.Images.Build)
 	job(s, api.RoleAdmin, "/v1/osimages/{name}/clone", "Copy an osimage and its directory on this head", s.Images.Clone)
 	job(s, api.RoleAdmin, "/v1/osimages/{name}/grab", "Copy the files of a running host to the directory of an osimage on this head",
 		func(ctx context.Context, _ inventory.Asker, image string, r api.GrabRequest, progress func(api.JobEvent)) error {
 			return s.Images.Grab(ctx, image, r, progress)
 		})
-	treeJobs(s)
+	imageDirJobs(s)
 	testJobs(s)
 }
 

@@ -69,15 +69,15 @@ func (r *reporter) collect(ctx context.Context, names []string) (api.Report, err
 		r.addNodes(limited, inv, r.NodesOf(states, names != nil))
 		return states, nil
 	})
-	trees, missing := r.Wait(limited)
+	imageDirs, missing := r.Wait(limited)
 	for head, change := range r.changes.Range {
 		isBehind := func() bool { return change.(uint64) > newestChange(r.s.Mesh.View()) }
 		if isBehind() && r.s.Mesh.Fresh(ctx) != nil {
 			return api.Report{}, inventory.Errorf(inventory.KindUnavailable, "", "", "head '%s' has newer changes, so this head may not know all secrets: make the report there", head)
 		}
 	}
-	redact.Clean(r.s.Mesh.View(), map[string]any{"files": trees, "missing": missing}) // the state is newer than all texts
-	return bugreport.Of(trees, missing), nil
+	redact.Clean(r.s.Mesh.View(), map[string]any{"files": imageDirs, "missing": missing}) // the state is newer than all texts
+	return bugreport.Of(imageDirs, missing), nil
 }
 
 func (r *reporter) addCluster(ctx context.Context, inv *inventory.Inventory) {

@@ -63,14 +63,14 @@ func (s *Server) resultOf(ctx context.Context, c inventory.Command) *inventory.I
 	return s.Mesh.View()
 }
 
-// describeRollback adds the new boot version, and the nodes that still run the withdrawn versions.
+// describeRollback adds the new boot version, and the nodes that still run the rolled-back versions.
 func describeRollback(w *api.Written, before, inv *inventory.Inventory, r inventory.Rollback) {
 	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, built at %s. The image directory does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
 	if r.Image.Staged {
 		lines[0] = targets.Moves(before, inv, r.Image.ID) + ". The image directory does not change"
 	}
 	uses := history.Uses(inv, inv.Nodes())
-	for _, id := range r.Withdrawn {
+	for _, id := range r.RolledBack {
 		line := "version " + id + " is rolled back"
 		use := uses[id]
 		leaving, pinned := use.Running, []string(nil)

@@ -149,9 +149,9 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 		Nodes: nodes.counts, Problems: nodes.list(), Service: nodes.service, Maintenance: nodes.maintenance,
 		Voters: len(votes.All), Alive: len(votes.Fit), Quorum: len(votes.All)/2 + 1,
 	}
-	armed := erasure.Armed(inv)
-	for _, erases := range slices.Sorted(maps.Keys(armed)) {
-		s.Armed = append(s.Armed, api.ArmedNodes{Nodes: armed[erases], Erases: erases})
+	pendingWipes := erasure.PendingWipes(inv)
+	for _, erases := range slices.Sorted(maps.Keys(pendingWipes)) {
+		s.PendingWipes = append(s.PendingWipes, api.ArmedNodes{Nodes: pendingWipes[erases], Erases: erases})
 	}
 	waiting := map[netip.Addr]bool{} // an address has an entry for each of its earlier machines
 	for r := range inv.RetiredAddresses() {

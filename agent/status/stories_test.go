@@ -30,7 +30,7 @@ type story struct {
 	format  int
 	index   uint64
 	at      time.Time
-	packs   int
+	builds  int
 	entries map[string]uint64 // of the log, by the word of the change
 }
 
@@ -108,7 +108,7 @@ func (s *story) do(c inventory.Command) uint64 {
 	return r.Entry
 }
 
-func versionID(pack int) string { return strings.Repeat(strconv.Itoa(pack), 16) }
+func versionID(build int) string { return strings.Repeat(strconv.Itoa(build), 16) }
 
 func (s *story) play(word string) {
 	report := inventory.Status{Stage: word, Time: s.at, Head: "h1"}
@@ -125,10 +125,10 @@ func (s *story) play(word string) {
 		}
 		return
 	case word == "pack":
-		s.packs++
-		file := inventory.Artifact{SHA256: strings.Repeat(strconv.Itoa(s.packs), 64), Size: 1, Descriptor: []byte("{}")}
+		s.builds++
+		file := inventory.Artifact{SHA256: strings.Repeat(strconv.Itoa(s.builds), 64), Size: 1, Descriptor: []byte("{}")}
 		s.entries[word] = s.do(inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: inventory.ImageVersion{
-			ID: versionID(s.packs), Created: s.at, KernVer: "6.1", Root: file, Kernel: file, Initrd: file,
+			ID: versionID(s.builds), Created: s.at, KernVer: "6.1", Root: file, Kernel: file, Initrd: file,
 		}})
 		return
 	case word == "upgrade":
@@ -149,7 +149,7 @@ func (s *story) play(word string) {
 	case word == "local":
 		report.Stage, report.Message = inventory.StageRequest, inventory.MessageLocalBoot
 	case strings.HasPrefix(word, "install."):
-		report.Version = versionID(s.packs)
+		report.Version = versionID(s.builds)
 	}
 	n, _ := s.View().Node("node001")
 	if word == plan.StageSuccess && s.format >= inventory.PreviousFormat {

@@ -11,7 +11,7 @@ import (
 	"github.com/clustervision/luna/node/state"
 )
 
-// maxProbed limits the nodes whose addresses a request looks for on the wire. luna doctor looks for all addresses.
+// maxProbed limits the nodes whose addresses a request looks for on the segment. luna doctor looks for all addresses.
 const maxProbed = 256
 
 // conflictChecks keeps the last result for the whole cluster, because an open web page asks every few seconds.

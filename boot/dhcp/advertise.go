@@ -25,14 +25,14 @@ const (
 	prefixSeconds       = 30 * 24 * 3600 // the default of routers; each renewal of a lease extends it
 )
 
-// advertisement returns the router advertisement for a machine on the wire, or nil if another head answers the machine.
+// advertisement returns the router advertisement for a machine on the segment, or nil if another head answers the machine.
 //
 // DHCPv6 has no prefix lengths, and iPXE asks DHCPv6 only if an advertisement says so. The router lifetime is zero, so the machine
 // gets no default route. The prefix does not allow the machine to make up addresses.
 func (s state) advertisement(to sender) []byte {
 	mac, err := inventory.ParseMAC(to.hardware.String())
 	r := request{machine: boot.Machine{MAC: mac}}
-	w := s.wireOf(r)
+	w := s.segmentOf(r)
 	if err != nil || len(w) == 0 {
 		return nil
 	}

@@ -42,7 +42,7 @@ type packet6 struct {
 // hop is what a relay has put around a message.
 type hop struct {
 	count   uint8
-	link    netip.Addr // on the wire where the relay has received the message; unspecified if it has none
+	link    netip.Addr // on the segment where the relay has received the message; unspecified if it has none
 	peer    netip.Addr // from which the relay has received the message
 	options options6
 }
@@ -203,7 +203,7 @@ func (p *packet6) firmware() (boot.Firmware, boot.Arch) {
 func (h hop) namesLink() bool { return h.link.IsGlobalUnicast() && !h.link.Is4In6() }
 
 // innerRelays returns the relays whose messages another relay has forwarded. A link-local address says nothing about the place
-// of a relay, so the address of its wire stands for it.
+// of a relay, so the address of its segment stands for it.
 func (p *packet6) innerRelays() (all []netip.Addr) {
 	for _, h := range p.hops[:len(p.hops)-1] {
 		if h.peer.IsLinkLocalUnicast() && h.namesLink() {

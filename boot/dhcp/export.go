@@ -36,7 +36,7 @@ const (
 // Machines without a reservation get no ticket and cannot boot. The files contain no leases, and must be exported
 // again after each change of the inventory.
 //
-// Several networks can share a wire. devices has the addresses of each network device of a head. The networks of one device
+// Several networks can share a segment. devices has the addresses of each network device of a head. The networks of one device
 // become a shared network.
 func ExportDHCPD(inv *inventory.Inventory, failover bool, devices [][]netip.Addr) (files map[string]string, err error) {
 	peers := map[string]dhcpdPeer{PrimaryFile: {}}
@@ -50,7 +50,7 @@ func ExportDHCPD(inv *inventory.Inventory, failover bool, devices [][]netip.Addr
 	}
 	files = map[string]string{}
 	for name, peer := range peers {
-		if files[name], err = dhcpdConf(inv, peer, wiresOf(inv, devices)); err != nil {
+		if files[name], err = dhcpdConf(inv, peer, segmentsOf(inv, devices)); err != nil {
 			return nil, err
 		}
 	}
@@ -125,7 +125,7 @@ type dhcpdSubnet struct {
 	Plain  string // URL of the head without HTTPS, which GRUB lacks
 
 	Opens, Closes bool         // the first and the last subnet of a shared network
-	HasPool       bool         // unknown machines on the wire get addresses of this subnet
+	HasPool       bool         // unknown machines on the segment get addresses of this subnet
 	Trusted       []netip.Addr // relays that get boot tickets
 }
 
@@ -165,9 +165,9 @@ func (d *dhcpdData) addDevice(inv *inventory.Inventory, name string, mac invento
 	}
 }
 
-func dhcpdConf(inv *inventory.Inventory, peer dhcpdPeer, wires []sharedWire) (string, error) {
+func dhcpdConf(inv *inventory.Inventory, peer dhcpdPeer, segments []sharedSegment) (string, error) {
 	data := dhcpdData{Platforms: boot.Platforms, OPAL: []boot.Arch{boot.ArchOPAL}, Peer: peer, PoolLease: 600, NodeLease: int(nodeLease / time.Second)}
-	for _, w := range wires {
+	for _, w := range segments {
 		for i, n := range w {
 			head, ok := bootHead(inv, n, peer.Own)
 			if !ok {
@@ -182,7 +182,7 @@ func dhcpdConf(inv *inventory.Inventory, peer dhcpdPeer, wires []sharedWire) (st
 		}
 	}
 	if len(data.Subnets) == 0 {
-		if six := wireWith(inv, func(n *inventory.Network) bool { return n.Prefix.Addr().Is6() }); six != nil {
+		if six := segmentWith(inv, func(n *inventory.Network) bool { return n.Prefix.Addr().Is6() }); six != nil {
 			return "", refused("network '%s' is IPv6, and the configuration for dhcpd covers only IPv4 networks: let the heads answer DHCPv6", six[0].Name)
 		}
 		return "", refused("no network has a range of addresses for DHCP: set one with luna network set NETWORK dhcp=yes dhcp_range=START-END")
@@ -230,7 +230,7 @@ func hostsOf(inv *inventory.Inventory, n *inventory.Node, subnets []dhcpdSubnet)
 		if a, ok := inv.BootAddress(n, s.ID); ok {
 			at := len(addresses)
 			if bootsFrom(inv, n.Group, s.Network) {
-				at = 0 // dhcpd uses the first address of the wire
+				at = 0 // dhcpd uses the first address of the segment
 			}
 			addresses = slices.Insert(addresses, at, a.String())
 			name = inventory.ShortName(name, s.Name)

@@ -26,7 +26,7 @@ const (
 // siteServers is the multicast group to which a relay sends if it has no list of servers.
 var siteServers = netip.MustParseAddr("ff05::1:3")
 
-// device6 has the sockets for IPv6. The UDP socket is only for relays. The machines on the wire are read from packet sockets,
+// device6 has the sockets for IPv6. The UDP socket is only for relays. The machines on the segment are read from packet sockets,
 // because only the Ethernet header is sure to have their MAC address. Each kind of packet has its own queue, so a flood of
 // one kind displaces no other.
 type device6 struct {
@@ -106,7 +106,7 @@ func readFrame(conn *packet.Conn, group netip.Addr, buf []byte) (message []byte,
 	}
 }
 
-// readClient returns the next DHCPv6 message of a machine on the wire.
+// readClient returns the next DHCPv6 message of a machine on the segment.
 func (d *device6) readClient(buf []byte) ([]byte, sender, error) {
 	for {
 		udp, from, err := readFrame(d.requests, boot.AllServers, buf)
@@ -152,7 +152,7 @@ func (d *device6) readAdvertisement(buf []byte) ([]byte, sender, error) {
 	}
 }
 
-// solicit asks the routers of the wire for an advertisement.
+// solicit asks the routers of the segment for an advertisement.
 func (d *device6) solicit() error {
 	if err := d.routers.SetWriteDeadline(time.Now().Add(time.Second)); err != nil {
 		return err

@@ -34,7 +34,7 @@ func (u *unbootable) take() []boot.Spec {
 
 // If the full loader lacks the same feature as the ROM, the machine stops loading it after maxReloads attempts.
 func TestReloadsAreLimited(t *testing.T) {
-	w, reported := newWire(), &unbootable{}
+	w, reported := newSegment(), &unbootable{}
 	c := testConfig(fixture())
 	c.Unbootable = reported.add
 	s := newServer(c, w.server(), hardware)
@@ -95,7 +95,7 @@ func TestReloadsAreLimited(t *testing.T) {
 }
 
 func TestMissingLoaderIsReported(t *testing.T) {
-	w, reported := newWire(), &unbootable{}
+	w, reported := newSegment(), &unbootable{}
 	c := testConfig(fixture())
 	c.Unbootable = reported.add
 	start(t, w, c)

@@ -40,15 +40,15 @@ const (
 
 // state is everything outside of a request that the reply depends on.
 type state struct {
-	inv       *inventory.Inventory
-	self      *inventory.Head
-	addresses []netip.Addr // of this head on the device
-	dutyOn    func(network inventory.ID) Duty
-	live      func(head string) bool // nil: all heads are alive
-	wireMTU   func() int             // of the device; nil: unknown
-	loaders   boot.Loaders
-	leaseTime time.Duration // of pool addresses
-	now       time.Time     // for boot tickets; leases expire by the clock of the inventory
+	inv        *inventory.Inventory
+	self       *inventory.Head
+	addresses  []netip.Addr // of this head on the device
+	dutyOn     func(network inventory.ID) Duty
+	live       func(head string) bool // nil: all heads are alive
+	segmentMTU func() int             // of the device; nil: unknown
+	loaders    boot.Loaders
+	leaseTime  time.Duration // of pool addresses
+	now        time.Time     // for boot tickets; leases expire by the clock of the inventory
 }
 
 // lease is an address that a machine may use for some time.
@@ -113,7 +113,7 @@ type destination struct {
 // respond decides what to do about a request, without side effects. committed is the lease that was committed for the
 // request, or zero at the first call.
 func (s state) respond(r request, committed lease) response {
-	w := s.wireOf(r)
+	w := s.segmentOf(r)
 	if len(w) == 0 {
 		if _, known := s.inv.NetworkOf(r.link); r.relay.IsValid() && r.link.IsValid() && !known {
 			return response{request: r, problem: fmt.Sprintf("the DHCP relay %s is in no network of Luna", r.link)}
@@ -182,8 +182,8 @@ func (x exchange) byKind(committed lease) response {
 //
 // An attacker can choose the address of the relay in a request, and so the destination of the reply. Therefore a
 // ticket is sent only in a frame on the device's own link, to a relay in a network with DHCP, or to a relay that a network
-// of the wire lists. For a different relay, refusal has the remedy.
-func (s state) ticket(r request, w sharedWire, network *inventory.Network) (ticket, refusal string) {
+// of the segment lists. For a different relay, refusal has the remedy.
+func (s state) ticket(r request, w sharedSegment, network *inventory.Network) (ticket, refusal string) {
 	runsScripts := r.machine.Firmware == boot.IPXE || r.machine.Firmware == boot.PXE && r.machine.Arch == boot.ArchOPAL ||
 		boot.GetsShim(s.inv, s.loaders, r.machine)
 	c, ok := s.inv.Cluster()
@@ -203,10 +203,10 @@ func (s state) ticket(r request, w sharedWire, network *inventory.Network) (tick
 	return boot.NewTicket(c.Secrets, r.machine.MAC, s.now), ""
 }
 
-// trusts reports whether a relay may read the tickets of the machines on a wire.
-func (s state) trusts(w sharedWire, relay netip.Addr) bool {
-	if relay.Zone() != "" { // a link-local address on the wire of the device
-		return len(s.wireOf(request{})) > 0
+// trusts reports whether a relay may read the tickets of the machines on a segment.
+func (s state) trusts(w sharedSegment, relay netip.Addr) bool {
+	if relay.Zone() != "" { // a link-local address on the segment of the device
+		return len(s.segmentOf(request{})) > 0
 	}
 	isListed := slices.ContainsFunc(w, func(n *inventory.Network) bool { return slices.Contains(n.Relays, relay) })
 	n, ok := s.inv.NetworkOf(relay)

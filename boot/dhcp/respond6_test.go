@@ -54,8 +54,8 @@ func state6(inv *inventory.Inventory, duty Duty) state {
 	return s
 }
 
-// onWire returns a machine whose link-local address says nothing about its MAC address.
-func onWire(mac string) sender {
+// onSegment returns a machine whose link-local address says nothing about its MAC address.
+func onSegment(mac string) sender {
 	hw, _ := net.ParseMAC(mac)
 	return sender{ip("fe80::1234"), hw}
 }
@@ -168,7 +168,7 @@ func TestRespond6(t *testing.T) {
 		"no server":            {macSix, Everyone, message6(request), "dropped*"},
 		"reply":                {macSix, Everyone, message6(dhcpv6.MessageTypeReply), "dropped*"},
 	} {
-		got := outcome6(t, state6(inv, test.duty), test.message.ToBytes(), onWire(test.mac))
+		got := outcome6(t, state6(inv, test.duty), test.message.ToBytes(), onSegment(test.mac))
 		start, isStart := strings.CutSuffix(test.want, "*")
 		if got != test.want && !(isStart && strings.HasPrefix(got, start)) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
@@ -182,7 +182,7 @@ func TestRelays6(t *testing.T) {
 	const granted = "fd00:40::6 8h0m0s http://[fd00:30::fffd]:7050/luna?step=boot&ticket=TICKET"
 	m := solicit6(ipxe6)
 	once := relayed6(m, "fd00:40::fffe", linkLocalSix)
-	namesMAC := dhcpv6.OptClientLinkLayerAddress(iana.HWTypeEthernet, onWire(macSix).hardware)
+	namesMAC := dhcpv6.OptClientLinkLayerAddress(iana.HWTypeEthernet, onSegment(macSix).hardware)
 	deep := once
 	for range maxHops {
 		deep = relayed6(deep, "::", "fd00:99::1")
@@ -237,7 +237,7 @@ func TestRetired6(t *testing.T) {
 	n.MAC = macUnknown
 	tx.Put(&n)
 	tx.Retire(2)
-	got := outcome6(t, state6(tx.Commit(2), Everyone), solicit6().ToBytes(), onWire(macUnknown))
+	got := outcome6(t, state6(tx.Commit(2), Everyone), solicit6().ToBytes(), onSegment(macUnknown))
 	if !strings.HasPrefix(got, "silent: fd00:30::6 was the address of "+macSix) {
 		t.Errorf("got %q, want a withheld address", got)
 	}
@@ -254,12 +254,12 @@ func TestAdvertisement(t *testing.T) {
 	inv := fixture6().Commit(1)
 	const rest = "0000 0000000000000000 0304 40 80 00278d00 00278d00 00000000 fd000030000000000000000000000000" // no router; on-link
 	for mac, flags := range map[string]string{macSix: "80", macUnknown: "80", macBoth: "00", macKnown: "00"} {
-		got := fmt.Sprintf("%x", state6(inv, Everyone).advertisement(onWire(mac))[ipv6Header+flagsOffset:])
+		got := fmt.Sprintf("%x", state6(inv, Everyone).advertisement(onSegment(mac))[ipv6Header+flagsOffset:])
 		if want := flags + strings.ReplaceAll(rest, " ", ""); got != want {
 			t.Errorf("%s: got %s, want %s", mac, got, want)
 		}
 	}
-	if state6(inv, Silent).advertisement(onWire(macSix)) != nil {
+	if state6(inv, Silent).advertisement(onSegment(macSix)) != nil {
 		t.Error("a head without the duty advertises")
 	}
 }
@@ -273,7 +273,7 @@ func FuzzRespond6(f *testing.F) {
 	}
 	s := state6(fixture6().Commit(1), Everyone)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		outcome6(t, s, b, onWire(macSix))
+		outcome6(t, s, b, onSegment(macSix))
 		if got := outcome6(t, s, b, sender{addr: ip("fd00:99::2")}); strings.Contains(got, "TICKET") {
 			t.Errorf("a foreign relay gets %s", got)
 		}

@@ -116,7 +116,7 @@ func TestLeaseClock(t *testing.T) {
 		"shortly before half": {after(passed(4 * time.Minute)), -5 * time.Hour, 10 * time.Minute, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, c := newWire(), testConfig(test.inv)
+			w, c := newSegment(), testConfig(test.inv)
 			committed := make(chan struct{}, 10)
 			c.Lease = func(context.Context, string, inventory.MAC, netip.Addr) (netip.Addr, time.Duration, error) {
 				committed <- struct{}{}

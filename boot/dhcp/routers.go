@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// A wire has no router after routerTries solicitations in a row, each without an answer within routerWait. A router may delay
+	// A segment has no router after routerTries solicitations in a row, each without an answer within routerWait. A router may delay
 	// its answer for 3.5 s (RFC 4861 §6.2.6).
 	routerTries = 4
 	routerWait  = time.Second
@@ -27,7 +27,7 @@ const headMark = "\x0e\x01luna\x00\x00"
 
 var headSolicitation = append([]byte{byte(ipv6.ICMPTypeRouterSolicitation), 0, 0, 0, 0, 0, 0, 0}, headMark...)
 
-// routerWatch finds out whether a router sends advertisements on a wire. The setting gateway cannot tell: a router can be silent,
+// routerWatch finds out whether a router sends advertisements on a segment. The setting gateway cannot tell: a router can be silent,
 // or unknown to Luna. Each head watches all the time, so a new holder can answer at once.
 type routerWatch struct {
 	mu         sync.Mutex

@@ -41,7 +41,7 @@ type Config struct {
 	// address. Relays, and machines that renew a lease through a router, specify a different network in their
 	// packets.
 	Address netip.Addr
-	// MoreAddresses are further addresses of the head on the device. The networks of all addresses share the wire.
+	// MoreAddresses are further addresses of the head on the device. The networks of all addresses share the segment.
 	MoreAddresses []netip.Addr
 	// Self is the name of this head.
 	Self string
@@ -69,10 +69,10 @@ type Config struct {
 	Probed func()
 	// FirstScript reports that this head answers TFTP requests to the broadcast address: see boot.Site.FirstScript.
 	FirstScript bool
-	// HasDHCPv6 reports that the wire of the device has a network with DHCPv6. The server for IPv6 then stands in for a missing
+	// HasDHCPv6 reports that the segment of the device has a network with DHCPv6. The server for IPv6 then stands in for a missing
 	// router. The server for IPv4 sends no empty advertisements, because iPXE obeys only the first advertisement.
 	HasDHCPv6 bool
-	// Router is called from time to time with the reason why the IPv6 router of the wire keeps machines from booting, or with nil.
+	// Router is called from time to time with the reason why the IPv6 router of the segment keeps machines from booting, or with nil.
 	Router func(problem error)
 	Logger *slog.Logger
 }
@@ -196,7 +196,7 @@ func (s *Server) state() (_ state, ok bool) {
 	self, ok := inv.Head(s.Self)
 	return state{
 		inv: inv, self: self, addresses: s.addresses, live: s.Live, dutyOn: s.Answers, loaders: s.Loaders(), leaseTime: s.LeaseTime, now: s.now(),
-		wireMTU: s.mtu,
+		segmentMTU: s.mtu,
 	}, ok
 }
 

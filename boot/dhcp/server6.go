@@ -103,7 +103,7 @@ func (s *server6) answerSolicitation(message []byte, from sender) {
 	}
 }
 
-// advertise sends a router advertisement to one machine, unless the wire has a router.
+// advertise sends a router advertisement to one machine, unless the segment has a router.
 func (s *server6) advertise(to sender) {
 	present, ok := s.state()
 	if !ok || !s.routers.isAbsent() {

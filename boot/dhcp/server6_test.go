@@ -21,7 +21,7 @@ type machine6 struct {
 	t *testing.T
 }
 
-// start6 starts a server with real sockets, and waits until it knows that the wire has no router.
+// start6 starts a server with real sockets, and waits until it knows that the segment has no router.
 func start6(t *testing.T) (*Server, machine6) {
 	t.Helper()
 	segment(t)
@@ -45,14 +45,14 @@ func start6(t *testing.T) (*Server, machine6) {
 // multicast sends an IPv6 packet to its group. tag is empty, or the tag of a VLAN.
 func (m machine6) multicast(tag string, p []byte) {
 	to := "\x33\x33" + string(p[36:40])
-	frame := to + string(onWire(macSix).hardware) + tag + "\x86\xdd" + string(p)
+	frame := to + string(onSegment(macSix).hardware) + tag + "\x86\xdd" + string(p)
 	if _, err := m.WriteTo([]byte(frame), &packet.Addr{HardwareAddr: []byte(to)}); err != nil {
 		m.t.Fatal(err)
 	}
 }
 
 func (m machine6) solicit(tag string, port uint16, firmware dhcpv6.Modifier) {
-	m.multicast(tag, udpPacket6(netip.AddrPortFrom(onWire(macSix).addr, port), netip.AddrPortFrom(boot.AllServers, serverPort6), solicit6(firmware).ToBytes()))
+	m.multicast(tag, udpPacket6(netip.AddrPortFrom(onSegment(macSix).addr, port), netip.AddrPortFrom(boot.AllServers, serverPort6), solicit6(firmware).ToBytes()))
 }
 
 // expect checks the next frame to the machine: "advertisement", or the end of the boot file.
@@ -83,7 +83,7 @@ func (m machine6) expect(want string) {
 // TestServer6 relies on the order of the replies: an answer to an ignored packet would come before the expected one.
 func TestServer6(t *testing.T) {
 	s, m := start6(t)
-	m.multicast("", rawip.Packet6(onWire(macSix).addr, netip.IPv6LinkLocalAllRouters(), protoICMPv6, headSolicitation[:8]))
+	m.multicast("", rawip.Packet6(onSegment(macSix).addr, netip.IPv6LinkLocalAllRouters(), protoICMPv6, headSolicitation[:8]))
 	m.expect("advertisement")
 
 	m.solicit("", firstUserPort, ipxe6)

@@ -26,26 +26,28 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// wire connects servers and clients in memory, like an Ethernet segment.
-type wire struct {
+// memorySegment connects servers and clients in memory, like an Ethernet segment.
+type memorySegment struct {
 	mu      sync.Mutex
 	servers []*port
 	clients map[string]chan []byte // by hardware address
 	adverts map[string]int         // number of router advertisements, by hardware address
 }
 
-// port is the link of a server to the wire.
+// port is the link of a server to the segment.
 type port struct {
-	wire *wire
-	in   chan []byte
-	done chan struct{}
-	once sync.Once
+	memorySegment *memorySegment
+	in            chan []byte
+	done          chan struct{}
+	once          sync.Once
 }
 
-func newWire() *wire { return &wire{clients: map[string]chan []byte{}, adverts: map[string]int{}} }
+func newSegment() *memorySegment {
+	return &memorySegment{clients: map[string]chan []byte{}, adverts: map[string]int{}}
+}
 
-func (w *wire) server() *port {
-	p := &port{wire: w, in: make(chan []byte, 1<<15), done: make(chan struct{})}
+func (w *memorySegment) server() *port {
+	p := &port{memorySegment: w, in: make(chan []byte, 1<<15), done: make(chan struct{})}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.servers = append(w.servers, p)
@@ -64,13 +66,13 @@ func (p *port) read(buf []byte) (int, netip.Addr, error) {
 func (p *port) send([]byte, netip.AddrPort) error { return nil }
 
 func (p *port) frame(etherType uint16, packet []byte, to net.HardwareAddr) error {
-	p.wire.mu.Lock()
-	defer p.wire.mu.Unlock()
+	p.memorySegment.mu.Lock()
+	defer p.memorySegment.mu.Unlock()
 	if etherType == unix.ETH_P_IPV6 {
-		p.wire.adverts[to.String()]++
+		p.memorySegment.adverts[to.String()]++
 		return nil
 	}
-	for hw, c := range p.wire.clients {
+	for hw, c := range p.memorySegment.clients {
 		if hw == to.String() || to.String() == everybody.String() {
 			select {
 			case c <- packet[ipv4Header+udpHeader:]:
@@ -85,7 +87,7 @@ func (p *port) interrupt()   { p.once.Do(func() { close(p.done) }) }
 func (p *port) close() error { return nil }
 
 // broadcast sends a client's packet to all servers.
-func (w *wire) broadcast(b []byte) {
+func (w *memorySegment) broadcast(b []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, s := range w.servers {
@@ -94,7 +96,7 @@ func (w *wire) broadcast(b []byte) {
 }
 
 // hear returns a channel with all packets to the hardware address.
-func (w *wire) hear(mac string) <-chan []byte {
+func (w *memorySegment) hear(mac string) <-chan []byte {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	c := make(chan []byte, 100)
@@ -102,14 +104,14 @@ func (w *wire) hear(mac string) <-chan []byte {
 	return c
 }
 
-// client returns a real DHCP client on the wire.
-func (w *wire) client(t *testing.T, mac string) *nclient4.Client {
+// client returns a real DHCP client on the segment.
+func (w *memorySegment) client(t *testing.T, mac string) *nclient4.Client {
 	t.Helper()
 	hw, err := net.ParseMAC(mac)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := nclient4.NewWithConn(&clientConn{wire: w, in: w.hear(mac), done: make(chan struct{})}, hw, nclient4.WithTimeout(5*time.Second), nclient4.WithRetry(1))
+	c, err := nclient4.NewWithConn(&clientConn{memorySegment: w, in: w.hear(mac), done: make(chan struct{})}, hw, nclient4.WithTimeout(5*time.Second), nclient4.WithRetry(1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +121,7 @@ func (w *wire) client(t *testing.T, mac string) *nclient4.Client {
 
 type clientConn struct {
 	net.PacketConn // not used
-	wire           *wire
+	memorySegment  *memorySegment
 	in             <-chan []byte
 	done           chan struct{}
 }
@@ -134,7 +136,7 @@ func (c *clientConn) ReadFrom(b []byte) (int, net.Addr, error) {
 }
 
 func (c *clientConn) WriteTo(b []byte, _ net.Addr) (int, error) {
-	c.wire.broadcast(append([]byte(nil), b...))
+	c.memorySegment.broadcast(append([]byte(nil), b...))
 	return len(b), nil
 }
 
@@ -175,7 +177,7 @@ func run(t *testing.T, s *Server) {
 	})
 }
 
-func start(t *testing.T, w *wire, c Config) *Server {
+func start(t *testing.T, w *memorySegment, c Config) *Server {
 	t.Helper()
 	s := newServer(c, w.server(), hardware)
 	run(t, s)
@@ -214,7 +216,7 @@ func TestExchange(t *testing.T) {
 		"OS again": {option(61, 1, 9, 9), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWire()
+			w := newSegment()
 			start(t, w, testConfig(fixture()))
 			lease, err := w.client(t, macKnown).Request(t.Context(), test.mod)
 			if err != nil {
@@ -234,7 +236,7 @@ func TestExchange(t *testing.T) {
 
 // An offer is sent only after its lease has been committed.
 func TestOfferComesAfterTheCommit(t *testing.T) {
-	w := newWire()
+	w := newSegment()
 	c := testConfig(fixture())
 	asked, commit := make(chan claim, 10), make(chan struct{})
 	c.Lease = func(_ context.Context, network string, mac inventory.MAC, _ netip.Addr) (netip.Addr, time.Duration, error) {
@@ -274,7 +276,7 @@ func TestOfferComesAfterTheCommit(t *testing.T) {
 // TestDecline checks that Lease gets the declined address, even if the machine sends a DISCOVER before the commit. A
 // DECLINE has no reply.
 func TestDecline(t *testing.T) {
-	w := newWire()
+	w := newSegment()
 	c := testConfig(fixture())
 	asked, commit := make(chan netip.Addr, 10), make(chan struct{})
 	c.Lease = func(_ context.Context, _ string, _ inventory.MAC, declined netip.Addr) (netip.Addr, time.Duration, error) {
@@ -310,7 +312,7 @@ func TestDecline(t *testing.T) {
 
 // TestForeign checks the observation of a machine that has accepted the offer of a foreign DHCP server.
 func TestForeign(t *testing.T) {
-	w := newWire()
+	w := newSegment()
 	c := testConfig(fixture())
 	reported := make(chan string, 1)
 	c.Observe = func(o Observation) { reported <- fmt.Sprint(o.Foreign, " ", o.Network, " ", o.Machine.MAC) }
@@ -323,7 +325,7 @@ func TestForeign(t *testing.T) {
 
 // TestHolderChangesBetweenOfferAndRequest checks that the new holder accepts a REQUEST for the offer of the old one.
 func TestHolderChangesBetweenOfferAndRequest(t *testing.T) {
-	w := newWire()
+	w := newSegment()
 	var holder atomic.Value
 	holder.Store("h1")
 	inv := fixture()
@@ -356,7 +358,7 @@ func TestHolderChangesBetweenOfferAndRequest(t *testing.T) {
 // TestDutyEndsBeforeTheReply checks that a head does not send a reply if it has lost the duty since the request came.
 func TestDutyEndsBeforeTheReply(t *testing.T) {
 	for then, sent := range map[Duty]int{Everyone: 1, KnownNodes: 0, Silent: 0} {
-		w := newWire()
+		w := newSegment()
 		c := testConfig(fixture())
 		duties := []Duty{Everyone, then}
 		c.Answers = func(inventory.ID) (d Duty) {
@@ -379,7 +381,7 @@ func TestDutyEndsBeforeTheReply(t *testing.T) {
 // TestFlood sends requests from invented machines while no lease can be committed. The number of waiting requests is
 // limited, and known nodes still get replies.
 func TestFlood(t *testing.T) {
-	w := newWire()
+	w := newSegment()
 	c := testConfig(fixture())
 	var asked, most atomic.Int64
 	c.Lease = func(ctx context.Context, _ string, _ inventory.MAC, _ netip.Addr) (netip.Addr, time.Duration, error) {
@@ -416,7 +418,7 @@ func TestFlood(t *testing.T) {
 
 // TestNoLeaseNoOffer checks that a machine gets no offer if its lease cannot be committed, and can try again.
 func TestNoLeaseNoOffer(t *testing.T) {
-	w := newWire()
+	w := newSegment()
 	c := testConfig(fixture())
 	var calls atomic.Int64
 	c.Lease = func(context.Context, string, inventory.MAC, netip.Addr) (netip.Addr, time.Duration, error) {
@@ -454,7 +456,7 @@ func eventually(t *testing.T, what string, holds func() bool) {
 }
 
 func TestMalformedPacketsAreDropped(t *testing.T) {
-	w := newWire()
+	w := newSegment()
 	start(t, w, testConfig(fixture()))
 	good := testPacket(macKnown, ask(dhcpv4.MessageTypeDiscover), ipxe).ToBytes()
 	for n := range good {

@@ -52,8 +52,8 @@ func (x exchange) largestReply() int {
 	if x.network.MTU != nil {
 		limit = min(limit, *x.network.MTU)
 	}
-	if x.wireMTU != nil {
-		limit = min(limit, x.wireMTU())
+	if x.segmentMTU != nil {
+		limit = min(limit, x.segmentMTU())
 	}
 	return max(limit, minPacket)
 }

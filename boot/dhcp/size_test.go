@@ -78,12 +78,12 @@ func TestRepliesFit(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		search := rapid.SliceOfN(rapid.StringMatching(`[a-z]{10,30}\.[a-z]{10,30}`), 0, 12).Draw(t, "search")
 		servers := rapid.IntRange(0, 8).Draw(t, "time servers")
-		mtu, wire := sizes.Draw(t, "mtu"), sizes.Draw(t, "wire")
-		stateWith := func(mtu, wire int) state {
+		mtu, segment := sizes.Draw(t, "mtu"), sizes.Draw(t, "wire")
+		stateWith := func(mtu, segment int) state {
 			s := newState(withNetworks(func(n *inventory.Network) {
 				n.Search, n.MTU, n.NTP = strings.Join(search, " "), &mtu, slices.Repeat([]netip.Addr{ip("10.30.0.9")}, servers)
 			}), Everyone)
-			s.wireMTU = func() int { return wire }
+			s.segmentMTU = func() int { return segment }
 			return s
 		}
 		var requested dhcpv4.OptionCodeList
@@ -105,8 +105,8 @@ func TestRepliesFit(t *testing.T) {
 		if stated > 0 {
 			mods = append(mods, accepts(stated))
 		}
-		limit := min(max(stated, 576), mtu, wire)
-		got, size := replyTo(t, stateWith(mtu, wire), mods...)
+		limit := min(max(stated, 576), mtu, segment)
+		got, size := replyTo(t, stateWith(mtu, segment), mods...)
 		if size > limit || fullSize <= limit && size != fullSize {
 			t.Fatalf("%d of %d bytes with the limit %d", size, fullSize, limit)
 		}

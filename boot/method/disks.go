@@ -12,7 +12,7 @@ import (
 	"github.com/clustervision/luna/plan/disklayout"
 )
 
-// DiskSets returns the declared disks that the nodes of a group use. If the group has a layout that its nodes do not use, ignored
+// DiskSets returns the disk layout that the nodes of a group use. If the group has a layout that its nodes do not use, ignored
 // has the reason. The caller must not change the sets.
 func DiskSets(g inventory.GroupSettings) (sets []plan.DiskSet, ignored string) {
 	var err error
@@ -59,7 +59,7 @@ func parseLayout(text string) ([]plan.DiskSet, error) {
 	return sets, nil
 }
 
-// Disks returns the declared disks for the plan of a node, or nil.
+// Disks returns the disk layout for the plan of a node, or nil.
 func Disks(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) *plan.Disks {
 	g, _ := inv.GroupByID(n.Group)
 	sets, _ := DiskSets(g.GroupSettings)
@@ -67,20 +67,20 @@ func Disks(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersio
 		return nil
 	}
 	c, _ := inv.Cluster()
-	order := inv.PendingReinstallation(n)
+	request := inv.PendingReinstallation(n)
 	s := inv.StoredStatus(n.ID)
 	d := &plan.Disks{
 		Sets: sets, Owner: fmt.Sprint(c.UUID, "/", n.ID), Tools: v.DiskTools, Installed: inv.IsInstalled(n), Run: s.Run,
-		Order: order.Order, Wipe: order.Wipe, EraseKept: order.EraseKept, Adopt: order.Adopt, KeepSystem: order.KeepSystem,
-		EraseOthers: order.EraseOthers,
+		Request: request.Request, Wipe: request.Wipe, ErasePreserved: request.ErasePreserved, Adopt: request.Adopt, KeepSystem: request.KeepSystem,
+		EraseOthers: request.EraseOthers,
 	}
-	if order.Erase != "" {
-		d.Erase = strings.Split(order.Erase, ",")
+	if request.Erase != "" {
+		d.Erase = strings.Split(request.Erase, ",")
 	}
 	d.Used = s.Disks.MAC != ""
 	d.Moved = d.Used && s.Disks.MAC != n.MAC
-	d.Guarded = MayHaveSystem(s, g) && !d.Installed && !order.Replaces()
-	d.Doubtful = order.Order > 0 && (order.Order <= s.Disks.Doubted || lacksResult(s) && order.Order <= s.Disks.ClosingOrder)
+	d.Guarded = MayHaveSystem(s, g) && !d.Installed && !request.Replaces()
+	d.Doubtful = request.Request > 0 && (request.Request <= s.Disks.Doubted || lacksResult(s) && request.Request <= s.Disks.ClosingRequest)
 	return d
 }
 
@@ -92,8 +92,8 @@ func MayHaveSystem(s inventory.Status, g *inventory.Group) bool {
 // KeepsSystem reports whether a node has root=disk, and its next boot is expected to keep a finished installation.
 func KeepsSystem(inv *inventory.Inventory, n *inventory.Node) bool {
 	g, _ := inv.GroupByID(n.Group)
-	order := inv.PendingReinstallation(n)
-	return Root(g.GroupSettings) == plan.RootDisk && !order.Replaces() && (order.KeepSystem || MayHaveSystem(inv.StoredStatus(n.ID), g))
+	request := inv.PendingReinstallation(n)
+	return Root(g.GroupSettings) == plan.RootDisk && !request.Replaces() && (request.KeepSystem || MayHaveSystem(inv.StoredStatus(n.ID), g))
 }
 
 // KeepsData reports whether the disks of a node have a system or a file system that outlasts a restart.
@@ -101,7 +101,7 @@ func KeepsData(inv *inventory.Inventory, n *inventory.Node) bool {
 	g, _ := inv.GroupByID(n.Group)
 	sets, _ := DiskSets(g.GroupSettings)
 	preserves := slices.ContainsFunc(sets, func(s plan.DiskSet) bool {
-		return slices.ContainsFunc(s.Volumes, func(v plan.Volume) bool { return v.Keep })
+		return slices.ContainsFunc(s.Volumes, func(v plan.Volume) bool { return v.Preserve })
 	})
 	hasSystem := n.LocalBoot || Root(g.GroupSettings) == plan.RootDisk || MayHaveSystem(inv.StoredStatus(n.ID), g)
 	return preserves || hasSystem

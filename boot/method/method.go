@@ -20,7 +20,7 @@ const (
 	Small         = "small"          // the installer and the driver of one network card
 	SmallComplete = "small+complete" // the small initrd downloads the complete initrd from the swarm
 	Complete      = "complete"       // all drivers and tools, directly from a head
-	Copied        = "copied"         // the initrd of the tree, so Luna has no choice
+	Copied        = "copied"         // the initrd of the image directory, so Luna has no choice
 )
 
 // Path is what a node loads at a boot.

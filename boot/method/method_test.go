@@ -131,21 +131,21 @@ func TestStoredScriptsRunWithoutMarks(t *testing.T) {
 }
 
 func TestRemedyForNoCompressedRoot(t *testing.T) {
-	const pack = "run 'luna osimage build debian', which builds a compressed root or says what to correct first"
-	const repair = "the newest version was rolled back, so repair the image directory, and " + pack
+	const build = "run 'luna osimage build debian', which builds a compressed root or says what to correct first"
+	const repair = "the newest version was rolled back, so repair the image directory, and " + build
 	for _, tt := range []struct {
-		pin                   *string
-		root, withdrawn, want string // root belongs to the newer version v2
+		pin                    *string
+		root, rolledBack, want string // root belongs to the newer version v2
 	}{
-		{nil, "", "", pack},
+		{nil, "", "", build},
 		{nil, "cd", "", "wait until the nodes boot version v2"},
 		{nil, "cd", "v2", repair},
-		{new("v1"), "", "", pack + ". Then change the pinned version"},
+		{new("v1"), "", "", build + ". Then change the pinned version"},
 		{new("v1"), "cd", "", "change the pinned version to v2"},
 		{new("v1"), "cd", "v2", repair + ". Then change the pinned version"},
 	} {
 		s := newSite()
-		s.group.Root, s.node.Version, s.image.Withdrawn = new("compressed"), tt.pin, tt.withdrawn
+		s.group.Root, s.node.Version, s.image.RolledBack = new("compressed"), tt.pin, tt.rolledBack
 		tx := inventory.Empty().Begin()
 		tx.Put(&s.image)
 		tx.Put(&s.version)

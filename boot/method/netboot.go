@@ -59,13 +59,13 @@ func CheckNetbootChain(inv *inventory.Inventory, g *inventory.Group, entry *inve
 	return fmt.Errorf(released.OfEntry+"%s' cannot start with the Secure Boot of group '%s': %s. Switch Secure Boot off in the firmware, and use a group without secureboot", entry.Name, g.Name, reason)
 }
 
-// HasForeignData reports whether a partscript would run on disks that a netboot entry has had. The installer of declared disks
+// HasForeignData reports whether a partscript would run on disks that a netboot entry has had. The installer of disk layouts
 // finds foreign data by itself.
 func HasForeignData(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) bool {
 	return inv.StoredStatus(n.ID).Disks.Foreign && Root(g.GroupSettings) == plan.RootScript
 }
 
-// checkForeignData returns an error if the partscript must wait for an order.
+// checkForeignData returns an error if the partscript must wait for a reinstall request.
 func checkForeignData(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) error {
 	if n.Service || !HasForeignData(inv, g, n) || inv.PendingReinstallation(n).Wipe {
 		return nil

@@ -14,7 +14,7 @@ import (
 // fields. A script that still has its default value counts as not set. No code examines the commands in a script.
 
 // Root returns where the nodes of a group have their root file system: plan.RootTmpfs, plan.RootCompressed, plan.RootDisk
-// or plan.RootScript. The state machine has its own copy of this rule, which decides when orders for disks end.
+// or plan.RootScript. The state machine has its own copy of this rule, which decides when reinstall requests end.
 func Root(g inventory.GroupSettings) string {
 	switch {
 	case g.Root != nil:
@@ -42,11 +42,13 @@ func NotCompressed(inv *inventory.Inventory, g *inventory.Group, n *inventory.No
 		g.Name, v.ID, remedy(inv, image, isPinned))}
 }
 
-// remedy returns the way to a version with a compressed root. A version does not record why it has none, but a pack prints the reason.
+// remedy returns the way to a version with a compressed root. A version does not record why it has none, but a build prints the reason.
 func remedy(inv *inventory.Inventory, image *inventory.OSImage, isPinned bool) string {
 	text := fmt.Sprintf("run 'luna osimage build %s', which builds a compressed root or says what to correct first", image.Name)
 	versions := inv.SortedVersions(image.ID)
-	usable := slices.IndexFunc(versions, func(v *inventory.ImageVersion) bool { return v.CompressedRoot.SHA256 != "" && !image.IsWithdrawn(v.ID) })
+	usable := slices.IndexFunc(versions, func(v *inventory.ImageVersion) bool {
+		return v.CompressedRoot.SHA256 != "" && !image.IsRolledBack(v.ID)
+	})
 	switch {
 	case usable >= 0 && isPinned:
 		return "change the pinned version to " + versions[usable].ID
@@ -54,7 +56,7 @@ func remedy(inv *inventory.Inventory, image *inventory.OSImage, isPinned bool) s
 		return "promote version " + versions[0].ID + " with luna node redeploy"
 	case usable == 0:
 		return "wait until the nodes boot version " + versions[0].ID
-	case len(versions) > 0 && image.IsWithdrawn(versions[0].ID): // the tree is probably that of the withdrawn version
+	case len(versions) > 0 && image.IsRolledBack(versions[0].ID): // the image directory is probably that of the rolled-back version
 		text = "the newest version was rolled back, so repair the image directory, and " + text
 	}
 	if isPinned {

@@ -7,7 +7,7 @@ import (
 )
 
 // ChainOfImage returns the chain of signed boot loaders that the groups of an osimage use, or "". GRUB comes first, because
-// it needs more files of the tree.
+// it needs more files of the image directory.
 func ChainOfImage(inv *inventory.Inventory, image inventory.ID) (chain string) {
 	for g := range inv.Groups() {
 		if g.OSImage == image && g.Chain() != "" && chain != inventory.ChainGRUB {

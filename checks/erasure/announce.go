@@ -9,8 +9,8 @@ func Warnings(_ inventory.Command, before, after *inventory.Inventory) ([]string
 	return Announce(before, after), nil
 }
 
-// Announce returns a warning for each difference in what the next boot of a node erases, for each order that a change ends, and for each
-// installation that the change concerns. A new order describes itself: see [Describe].
+// Announce returns a warning for each difference in what the next boot of a node erases, for each request that a change ends, and for each
+// installation that the change concerns. A new request describes itself: see [Describe].
 func Announce(before, after *inventory.Inventory) []string {
 	all := messages{}
 	earlier := newReader(before)
@@ -37,20 +37,20 @@ func Announce(before, after *inventory.Inventory) []string {
 		if losesMachine && earlier.holdsPartscript(old) {
 			all.add(n, lostProtection)
 		}
-		if was.order.Replaces() && (was.order != is.order || old.MAC != n.MAC) && isInstalling(before.StoredStatus(id)) {
+		if was.request.Replaces() && (was.request != is.request || old.MAC != n.MAC) && isInstalling(before.StoredStatus(id)) {
 			all.add(n, tooLate)
 		}
-		hasOldOrder := n.Reinstall.Order > 0 && (!existed || old.Reinstall != n.Reinstall)
-		if hasOldOrder && was.order.Order == 0 && is.order.Order == 0 {
+		hasOldRequest := n.Reinstall.Request > 0 && (!existed || old.Reinstall != n.Reinstall)
+		if hasOldRequest && was.request.Request == 0 && is.request.Request == 0 {
 			all.add(n, "no reinstall request is pending for "+nodes+": luna undo cannot restore a reinstall request")
 		}
 	}
 	return append(all.texts(), emptyGroups(before, after)...)
 }
 
-// AnnouncePack is [Announce] for a change that publishes a version. Nodes boot the version only after further heads have fetched it,
+// AnnounceBuild is [Announce] for a change that publishes a version. Nodes boot the version only after further heads have fetched it,
 // and no command can announce that moment.
-func AnnouncePack(before, after *inventory.Inventory, version string) []string {
+func AnnounceBuild(before, after *inventory.Inventory, version string) []string {
 	tx := after.Fork()
 	defer tx.Abort()
 	if v, ok := tx.Version(version); ok {
@@ -62,21 +62,21 @@ func AnnouncePack(before, after *inventory.Inventory, version string) []string {
 }
 
 func differences(was, is outlook) (texts []string) {
-	isNewOrder := is.order.Order > was.order.Order
+	isNewRequest := is.request.Request > was.request.Request
 	switch {
-	case was.order.Order > 0 && is.order.Order == 0:
+	case was.request.Request > 0 && is.request.Request == 0:
 		texts = append(texts, "the pending reinstall request for "+nodes+" is cancelled")
-	case was.order.Order == is.order.Order && was.order != is.order:
-		texts = append(texts, "the reinstall request for "+nodes+" loses "+was.order.Permissions()+", because the machine, the group or the layout changes")
-	case isNewOrder && was.erases != "" && was.erases != is.erases:
+	case was.request.Request == is.request.Request && was.request != is.request:
+		texts = append(texts, "the reinstall request for "+nodes+" loses "+was.request.Permissions()+", because the machine, the group or the layout changes")
+	case isNewRequest && was.erases != "" && was.erases != is.erases:
 		texts = append(texts, "the new reinstall request for "+nodes+" replaces the pending one, with all its options")
-	case was.erases != "" && is.erases == "" && is.order.Replaces():
+	case was.erases != "" && is.erases == "" && is.request.Replaces():
 		texts = append(texts, "the reinstall request for "+nodes+" stays pending, but erases nothing until the group uses a disk layout again")
 	case was.erases != "" && is.erases == "":
 		texts = append(texts, "the next boot of "+nodes+" no longer erases "+was.erases)
 	}
-	isChanged := is.erases != was.erases || is.order != was.order || is.target != was.target
-	if is.erases != "" && isChanged && !isNewOrder {
+	isChanged := is.erases != was.erases || is.request != was.request || is.target != was.target
+	if is.erases != "" && isChanged && !isNewRequest {
 		texts = append(texts, "the next boot of "+nodes+" erases "+is.erases)
 	}
 	if is.note != "" && is.note != was.note {

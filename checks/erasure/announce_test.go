@@ -36,7 +36,7 @@ var (
 		`"mac": "52:54:00:00:00:01"`, `"mac": "52:54:00:00:00:03"`, `"mac": null`,
 	}
 	orders = []inventory.ReinstallNodes{
-		{}, {Wipe: true}, {Wipe: true}, {Wipe: true, EraseKept: true}, {Wipe: true, EraseOthers: true}, {Erase: "/data"}, {Adopt: true, KeepSystem: true}, {Cancel: true},
+		{}, {Wipe: true}, {Wipe: true}, {Wipe: true, ErasePreserved: true}, {Wipe: true, EraseOthers: true}, {Erase: "/data"}, {Adopt: true, KeepSystem: true}, {Cancel: true},
 	}
 )
 
@@ -46,7 +46,7 @@ type world struct {
 	t        *rapid.T
 	now      time.Time
 	versions []string
-	// hasData has the nodes on whose disks Luna has created a system or a kept file system, until a partscript has run.
+	// hasData has the nodes on whose disks Luna has created a system or a preserved file system, until a partscript has run.
 	hasData map[inventory.ID]bool
 	// exposed has the nodes that have lost localboot, until their next installation.
 	exposed map[inventory.ID]bool
@@ -55,7 +55,7 @@ type world struct {
 
 // effect is what an installer would erase. The test reads it from the plan of a node, and shares no rule with the product.
 type effect struct {
-	order, machine, disks, script string
+	request, machine, disks, script string
 }
 
 func (w *world) effects() map[string]effect {
@@ -66,8 +66,8 @@ func (w *world) effects() map[string]effect {
 		g, _ := inv.GroupByID(n.Group)
 		switch d := p.Disks; {
 		case err != nil, n.LocalBoot:
-		case d != nil && d.Order > 0 && !d.KeepSystem:
-			all[n.Name] = effect{order: fmt.Sprint(d.Wipe, d.EraseOthers, d.EraseKept, d.Erase), machine: string(n.MAC), disks: fmt.Sprint(d.Sets)}
+		case d != nil && d.Request > 0 && !d.KeepSystem:
+			all[n.Name] = effect{request: fmt.Sprint(d.Wipe, d.EraseOthers, d.ErasePreserved, d.Erase), machine: string(n.MAC), disks: fmt.Sprint(d.Sets)}
 		case runsScript(g) && (w.hasData[n.ID] || w.exposed[n.ID]):
 			all[n.Name] = effect{machine: string(n.MAC), script: p.PartScript}
 		}
@@ -75,11 +75,11 @@ func (w *world) effects() map[string]effect {
 	return all
 }
 
-// lacksVersion reports whether a node cannot boot at all. Its order stays as it is.
+// lacksVersion reports whether a node cannot boot at all. Its request stays as it is.
 func lacksVersion(inv *inventory.Inventory) bool {
 	return slices.ContainsFunc(slices.Collect(inv.Nodes()), func(n *inventory.Node) bool {
 		g, _ := inv.GroupByID(n.Group)
-		_, err := inv.WantedVersion(g, n)
+		_, err := inv.TargetVersion(g, n)
 		return err != nil
 	})
 }
@@ -107,7 +107,7 @@ func document(format string, args ...any) inventory.Command {
 
 func pick[T any](w *world, from ...T) T { return rapid.SampledFrom(from).Draw(w.t, "choice") }
 
-func (w *world) pack() inventory.Command {
+func (w *world) build() inventory.Command {
 	file := inventory.Artifact{SHA256: strings.Repeat("0", 64), Size: 1, Descriptor: []byte("{}")}
 	v := inventory.ImageVersion{ID: fmt.Sprintf("%016x", len(w.versions)), Created: w.now, Root: file, Kernel: file, Initrd: file, TokenInInitrd: true}
 	w.versions = append(w.versions, v.ID)
@@ -131,7 +131,7 @@ func (w *world) install(name string) {
 	if g, _ := w.View().GroupByID(n.Group); runsScript(g) {
 		w.hasData[n.ID] = false
 	} else if p.Disks != nil {
-		end.Disks = inventory.DiskStatus{Order: p.Disks.Order, MAC: n.MAC, Bootable: p.RootType == plan.RootDisk}
+		end.Disks = inventory.DiskStatus{Request: p.Disks.Request, MAC: n.MAC, Bootable: p.RootType == plan.RootDisk}
 		w.hasData[n.ID] = true
 	}
 	w.commit(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: name, Status: begin}, {Name: name, Status: end}}})
@@ -154,7 +154,7 @@ func (w *world) command(kind string) inventory.Command {
 	case "rollback":
 		return document(`{"osimages": {"o": {"withdrawn+": %q}}}`, pick(w, w.versions[1:]...))
 	case "pack":
-		return w.pack()
+		return w.build()
 	case "delete":
 		return kit.Delete("node", name)
 	case "recover":
@@ -186,11 +186,11 @@ func (w *world) step(kind string) {
 	}
 	later := w.effects()
 	said := erasure.Announce(before, previewed)
-	if order, ok := c.(inventory.ReinstallNodes); ok && !order.Cancel {
-		said = append(said, erasure.Describe(order))
+	if request, ok := c.(inventory.ReinstallNodes); ok && !request.Cancel {
+		said = append(said, erasure.Describe(request))
 	}
 	w.t.Logf("%s: %q", kind, said)
-	listed := slices.Concat(slices.Collect(maps.Values(erasure.Armed(w.View())))...)
+	listed := slices.Concat(slices.Collect(maps.Values(erasure.PendingWipes(w.View())))...)
 	for _, name := range names {
 		isAbout := func(text string) bool { return strings.Contains(text, name) || strings.Contains(text, "n[1-2]") }
 		about := strings.Join(slices.DeleteFunc(slices.Clone(said), func(text string) bool { return !isAbout(text) }), "\n")
@@ -220,7 +220,7 @@ func TestEachChangeOfAnErasureIsAnnounced(t *testing.T) {
 			inventory.InitCluster{Cluster: inventory.Cluster{UUID: "c", ClusterSettings: settings, Secrets: secrets}, Head: head},
 			document(`{"osimages": {"o": {"path": "/o"}}, "groups": {"a": {"osimage": "o", %s}, "b": {"osimage": "o", %s}},
 				"nodes": {"n1": {"group": "a", "mac": "52:54:00:00:00:01"}, "n2": {"group": "b", "mac": "52:54:00:00:00:02"}}}`, groupChanges[4], groupChanges[0]),
-			w.pack(), w.pack(),
+			w.build(), w.build(),
 		} {
 			if !w.commit(c) {
 				t.Fatalf("%T is refused", c)

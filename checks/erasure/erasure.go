@@ -38,10 +38,10 @@ func (m messages) texts() (all []string) {
 
 // outlook describes the next boot of a node.
 type outlook struct {
-	order  inventory.Reinstallation
-	erases string // what the boot erases, or ""
-	note   string // what the boot does in place of an erasure, or ""
-	target string // the machine, and the layout or the partscript of an erasure
+	request inventory.Reinstallation
+	erases  string // what the boot erases, or ""
+	note    string // what the boot does in place of an erasure, or ""
+	target  string // the machine, and the layout or the partscript of an erasure
 
 	once, permanent selection
 }
@@ -67,7 +67,7 @@ func (r reader) rootOf(g *inventory.Group) string {
 	return r.roots[g.ID]
 }
 
-func (r reader) declaresDisks(g *inventory.Group) bool {
+func (r reader) hasDiskLayout(g *inventory.Group) bool {
 	has, known := r.hasDisks[g.ID]
 	if !known {
 		sets, _ := method.DiskSets(g.GroupSettings)
@@ -79,18 +79,18 @@ func (r reader) declaresDisks(g *inventory.Group) bool {
 
 func (r reader) outlook(n *inventory.Node) outlook {
 	s := r.inv.StoredStatus(n.ID)
-	o := outlook{order: r.inv.PendingReinstallation(n)}
+	o := outlook{request: r.inv.PendingReinstallation(n)}
 	o.once, o.permanent = r.selections(n)
 	g, _ := r.inv.GroupByID(n.Group)
 	root := r.rootOf(g)
-	if o.order.Order == 0 && s.Disks == (inventory.DiskStatus{}) && root != plan.RootScript {
+	if o.request.Request == 0 && s.Disks == (inventory.DiskStatus{}) && root != plan.RootScript {
 		return o
 	}
 	switch {
-	case o.order.Replaces() && r.declaresDisks(g):
-		o.erases = erasedOn(n, o.order)
+	case o.request.Replaces() && r.hasDiskLayout(g):
+		o.erases = erasedOn(n, o.request)
 		o.target = string(n.MAC) + *cmp.Or(g.Disks, new(""))
-	case o.order.Wipe && method.HasForeignData(r.inv, g, n):
+	case o.request.Wipe && method.HasForeignData(r.inv, g, n):
 		o.erases = ErasedAfterNetboot
 		if n.LocalBoot {
 			o.erases += ", as soon as localboot is off"
@@ -107,23 +107,23 @@ func (r reader) outlook(n *inventory.Node) outlook {
 			o.target = string(n.MAC) + *cmp.Or(g.PartScript, new(""))
 		}
 	case !method.MayHaveSystem(s, g), r.inv.IsInstalled(n):
-	case root == plan.RootDisk && !o.order.KeepSystem:
+	case root == plan.RootDisk && !o.request.KeepSystem:
 		o.note = "the next boot of " + nodes + " looks at the disks. A finished installation stays, and empty disks are installed"
 		if s.Disks.MAC != "" && s.Disks.MAC != n.MAC {
 			o.note += ". The installer writes the network settings again, for the new MAC address"
 		}
-	case root != plan.RootDisk && r.declaresDisks(g):
+	case root != plan.RootDisk && r.hasDiskLayout(g):
 		o.note = "the disks of " + nodes + " may have a finished installation. The boot stops if the layout needs these disks. To erase the installation: luna node reinstall " + nodes
 	}
 	return o
 }
 
-// erasedOn returns what an order erases with the settings of a node.
-func erasedOn(n *inventory.Node, order inventory.Reinstallation) string {
+// erasedOn returns what a reinstall request erases with the settings of a node.
+func erasedOn(n *inventory.Node, request inventory.Reinstallation) string {
 	if n.LocalBoot {
-		return erasedBy(order) + ", as soon as localboot is off"
+		return erasedBy(request) + ", as soon as localboot is off"
 	}
-	return erasedBy(order)
+	return erasedBy(request)
 }
 
 // erasedByScript describes the next run of a partscript, if Luna has prepared the disks of the node before. The heads do not know which
@@ -140,56 +140,56 @@ func erasedByScript(s inventory.Status, g *inventory.Group) (erases, note string
 	return "whatever the partscript erases, also any installation and preserved file systems of an earlier layout", ""
 }
 
-// erasedBy returns what an order erases.
-func erasedBy(order inventory.Reinstallation) string {
+// erasedBy returns what a reinstall request erases.
+func erasedBy(request inventory.Reinstallation) string {
 	text := "the layout's file systems without keep"
-	if order.EraseKept {
+	if request.ErasePreserved {
 		text = "all file systems of the layout, also the node's own preserved ones"
-	} else if order.Erase != "" {
-		text += ", and the node's own preserved " + strings.ReplaceAll(order.Erase, ",", " and ")
+	} else if request.Erase != "" {
+		text += ", and the node's own preserved " + strings.ReplaceAll(request.Erase, ",", " and ")
 	}
-	if order.Wipe {
+	if request.Wipe {
 		text += ", and all other data on the selected disks"
 	}
-	if order.Wipe && !order.EraseKept {
+	if request.Wipe && !request.ErasePreserved {
 		text += " that is not preserved"
 	}
 	switch {
-	case order.EraseKept:
-	case order.EraseOthers && order.Erase == "":
+	case request.ErasePreserved:
+	case request.EraseOthers && request.Erase == "":
 		text += ", and the preserved file systems of other nodes and clusters, but not the node's own"
-	case order.EraseOthers:
+	case request.EraseOthers:
 		text += ", and the preserved file systems of other nodes and clusters"
-	case order.Wipe && order.Erase != "":
-		text += ", and the preserved " + strings.ReplaceAll(order.Erase, ",", " and ") + " of other nodes and clusters"
+	case request.Wipe && request.Erase != "":
+		text += ", and the preserved " + strings.ReplaceAll(request.Erase, ",", " and ") + " of other nodes and clusters"
 	}
 	return text
 }
 
-// Armed returns the names of the nodes whose next boot erases data, by the description of the data. Scratch is left out.
-func Armed(inv *inventory.Inventory) map[string][]string {
-	armed := map[string][]string{}
+// PendingWipes returns the names of the nodes whose next boot erases data, by the description of the data. Scratch is left out.
+func PendingWipes(inv *inventory.Inventory) map[string][]string {
+	pendingWipes := map[string][]string{}
 	r := newReader(inv)
 	for g := range inv.Groups() {
-		if !r.declaresDisks(g) && method.Root(g.GroupSettings) != plan.RootScript {
+		if !r.hasDiskLayout(g) && method.Root(g.GroupSettings) != plan.RootScript {
 			continue
 		}
 		for n := range inv.NodesOf(g.ID) {
 			if o := r.outlook(n); o.erases != "" {
-				armed[o.erases] = append(armed[o.erases], n.Name)
+				pendingWipes[o.erases] = append(pendingWipes[o.erases], n.Name)
 			}
 		}
 	}
 	if inv.Count("netboot") == 0 {
-		return armed
+		return pendingWipes
 	}
 	for n := range inv.Nodes() {
 		if entry, ok := inv.NextNetboot(n); ok && entry.MayWrite() {
 			erases := erasedByEntry(entry)
-			armed[erases] = append(armed[erases], n.Name)
+			pendingWipes[erases] = append(pendingWipes[erases], n.Name)
 		}
 	}
-	return armed
+	return pendingWipes
 }
 
 // AfterRestore returns the warnings for a state that a restore is about to load.
@@ -197,7 +197,7 @@ func AfterRestore(backup *inventory.Inventory) []string {
 	all := messages{}
 	r := newReader(backup)
 	for n := range backup.Nodes() {
-		if backup.PendingReinstallation(n).Order > 0 {
+		if backup.PendingReinstallation(n).Request > 0 {
 			all.add(n, "the pending reinstall request for "+nodes+" is cancelled, because it may have been carried out after the backup")
 		}
 		if n.NetbootOnce != 0 {

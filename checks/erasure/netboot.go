@@ -17,7 +17,7 @@ func effectOf(entry *inventory.Netboot) string {
 	return "with after=osimage, Luna trusts the program to leave the disks alone"
 }
 
-// ErasedAfterNetboot is what an order erases on a node with a partscript.
+// ErasedAfterNetboot is what a reinstall request erases on a node with a partscript.
 const ErasedAfterNetboot = "whatever the partscript erases, also the data of a netboot entry"
 
 func erasedByEntry(entry *inventory.Netboot) string {
@@ -52,7 +52,7 @@ func (r reader) selection(n *inventory.Node, entry *inventory.Netboot, when stri
 	} else if entry.MayWrite() && method.Root(g.GroupSettings) == plan.RootScript {
 		text += ". Afterwards, the partscript waits for luna node reinstall, unless the entry has after=osimage"
 	}
-	if entry.MayWrite() && r.inv.PendingReinstallation(n).Order > 0 {
+	if entry.MayWrite() && r.inv.PendingReinstallation(n).Request > 0 {
 		text += ". The pending reinstall request ends when the entry starts"
 	}
 	program := entry.NetbootSettings

@@ -74,7 +74,7 @@ func (r Restarts) Prevention(n *inventory.Node, hostlist string) string {
 	switch {
 	case hasEntry && entry.MayWrite() && n.NetbootOnce != 0:
 		return "luna node netboot " + hostlist + " --cancel"
-	case r.inv.PendingReinstallation(n).Order > 0:
+	case r.inv.PendingReinstallation(n).Request > 0:
 		return "luna node reinstall " + hostlist + " --cancel"
 	}
 	return strings.ReplaceAll(setLocalBoot, nodes, hostlist)
@@ -82,23 +82,23 @@ func (r Restarts) Prevention(n *inventory.Node, hostlist string) string {
 
 // OfRequest is Of after luna node reinstall with the arguments.
 func (r Restarts) OfRequest(n *inventory.Node, arguments []string) string {
-	var order inventory.Reinstallation
+	var request inventory.Reinstallation
 	for _, argument := range arguments {
 		switch option, mounts, _ := strings.Cut(argument, "="); option {
 		case "--wipe":
-			order.Wipe = true
+			request.Wipe = true
 		case "--erase-others":
-			order.EraseOthers = true
+			request.EraseOthers = true
 		case "--erase-kept":
-			order.EraseKept = mounts == ""
-			order.Erase = mounts
+			request.ErasePreserved = mounts == ""
+			request.Erase = mounts
 		}
 	}
 	g, _ := r.inv.GroupByID(n.Group)
 	if r.rootOf(g) == plan.RootScript {
 		return nextBoot + ErasedAfterNetboot
 	}
-	return nextBoot + erasedOn(n, order)
+	return nextBoot + erasedOn(n, request)
 }
 
 // OfChange returns the result of [Restarts.Of] for the first node whose next boot erases something else after a change, or "".

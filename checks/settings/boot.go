@@ -15,12 +15,12 @@ import (
 
 var versionID = regexp.MustCompile(`^[0-9a-f]{16}$`)
 
-// ofWithdrawn returns the faults of the withdrawn versions.
-func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
-	if o.Withdrawn == "" {
+// ofRolledBack returns the faults of the rolled-back versions.
+func ofRolledBack(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
+	if o.RolledBack == "" {
 		return nil
 	}
-	for id := range strings.SplitSeq(o.Withdrawn, ",") {
+	for id := range strings.SplitSeq(o.RolledBack, ",") {
 		if !versionID.MatchString(id) {
 			text := fmt.Sprintf("osimage '%[1]s': '%.40[2]s' in withdrawn is not a version ID, which has 16 hex digits. To roll back a version: luna osimage rollback %[1]s", o.Name, id)
 			all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn ", id), refuseNew, nil})
@@ -29,7 +29,7 @@ func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
 	_, boots := inv.NewestVersion(o.ID)
 	if !boots && slices.ContainsFunc(inv.SortedVersions(o.ID), func(v *inventory.ImageVersion) bool { return v.Ready }) {
 		text := fmt.Sprintf("all versions of osimage '%[1]s' that nodes could boot are withdrawn: luna osimage rollback %[1]s --to VERSION", o.Name)
-		all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn"), refuseNew, as(finding.AllWithdrawn, finding.Subjects{"image": o.Name})})
+		all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn"), refuseNew, as(finding.AllRolledBack, finding.Subjects{"image": o.Name})})
 	}
 	return all
 }
@@ -37,7 +37,7 @@ func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
 // ofPromotion returns a group whose nodes wait, because its staged osimage has only drafts.
 func ofPromotion(inv *inventory.Inventory, g *inventory.Group) []fault {
 	_, hasVersion := inv.NewestVersion(g.OSImage)
-	if _, err := inv.TargetVersion(g, nil); err == nil || !hasVersion || g.Version != nil {
+	if _, err := inv.IntendedVersion(g, nil); err == nil || !hasVersion || g.Version != nil {
 		return nil
 	}
 	image, _ := inv.OSImageByID(g.OSImage) // exists, because it has a version
@@ -115,11 +115,11 @@ func ofFIPS(inv *inventory.Inventory, s scope) []fault {
 	})
 }
 
-// ofWithdrawnPins returns the groups and the nodes that still boot a withdrawn version.
-func ofWithdrawnPins(inv *inventory.Inventory, s scope) []fault {
+// ofRolledBackPins returns the groups and the nodes that still boot a rolled-back version.
+func ofRolledBackPins(inv *inventory.Inventory, s scope) []fault {
 	of := func(g *inventory.Group, object, name string, pin *string) []fault {
 		image, ok := inv.OSImageByID(g.OSImage)
-		if pin == nil || !ok || !image.IsWithdrawn(*pin) {
+		if pin == nil || !ok || !image.IsRolledBack(*pin) {
 			return nil
 		}
 		text := fmt.Sprintf("a pin has priority over the rollback, so version %s still boots on %s %s. To remove a pin, set version= without a value", *pin, object, names)

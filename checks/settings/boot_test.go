@@ -54,7 +54,7 @@ func TestRootAndScripts(t *testing.T) {
 	}
 }
 
-// TestNewVersion verifies that a pack prints what the status lists afterwards.
+// TestNewVersion verifies that a build prints what the status lists afterwards.
 func TestNewVersion(t *testing.T) {
 	m := site(t)
 	store(t, m, document(t, "", `"groups":{"g":{"postscript":"date","interfaces":{"ib0":{"params":"CONNECTED_MODE=yes"}}}}`))

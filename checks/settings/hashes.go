@@ -14,7 +14,7 @@ const namedAccounts = 20
 func ofHashes(inv *inventory.Inventory, s scope) []fault {
 	seen := map[string]bool{}
 	return each(s.accounts, inv.Groups(), func(g *inventory.Group) []fault {
-		v, err := inv.WantedVersion(g, nil)
+		v, err := inv.TargetVersion(g, nil)
 		if err != nil || seen[v.ID] {
 			return nil
 		}
@@ -27,7 +27,7 @@ func ofHashes(inv *inventory.Inventory, s scope) []fault {
 func ofMissingHashes(inv *inventory.Inventory, v *inventory.ImageVersion) (all []fault) {
 	o, ok := inv.OSImageByID(v.Image)
 	if !ok {
-		return nil // an import adds the osimage after the pack
+		return nil // an import adds the osimage after the build
 	}
 	for _, prefix := range v.MissingHashes {
 		var accounts []*inventory.Account

@@ -102,7 +102,7 @@ func sharedText(r *templates.Renderer, f *inventory.File, nodes []*inventory.Nod
 	return strings.Join(slices.DeleteFunc(lines, func(line string) bool { return !inSecond[strings.TrimSpace(line)] }), "\n"), nil
 }
 
-// GroupForCheck returns the settings with which a group replaces files of a tree, or creates disks.
+// GroupForCheck returns the settings with which a group replaces files of an image directory, or creates disks.
 func GroupForCheck(inv *inventory.Inventory, g *inventory.Group) imagecheck.Group {
 	scripts := method.Work(g).Scripts()
 	group := imagecheck.Group{Root: method.Root(g.GroupSettings), Scripts: scripts.Pre + "\n" + scripts.Part + "\n" + scripts.Post}

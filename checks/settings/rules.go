@@ -38,7 +38,7 @@ var settingRules = []rule{
 	{"name servers", eachGroup(ofNameServers)},
 	{"foreign name servers", ofForeignNameServers},
 	{"pins and kernel options", ofBoots},
-	{"withdrawn versions", eachOSImage(ofWithdrawn)},
+	{"withdrawn versions", eachOSImage(ofRolledBack)},
 	{"not promoted", eachGroup(ofPromotion)},
 	{"fips", ofFIPS},
 	{"mac addresses", ofMACs},
@@ -62,14 +62,14 @@ var settingRules = []rule{
 	{"netboot entries", ofNetboots},
 	{"netboot options", ofNetbootOptions},
 	{"netboot with secure boot", ofSelections},
-	{"withdrawn pin", ofWithdrawnPins},
+	{"withdrawn pin", ofRolledBackPins},
 	{"frontend_port", ofPort},
 }
 
 // steps are the rules about the next steps of a setup. Each new cluster passes through these states, so Review leaves them out.
 // They are not cached: they may read the reports of nodes, but must not read all nodes.
 var steps = []rule{
-	{"not built", eachOSImage(ofNotPacked)},
+	{"not built", eachOSImage(ofNotBuilt)},
 	{"group behind", eachGroup(ofLag)},
 	{"unreachable", eachGroup(ofUnreachable)},
 	{"no dhcp", eachGroup(ofNoDHCP)},

@@ -180,7 +180,7 @@ func ofInterfaces(inv *inventory.Inventory, s scope, of *inventory.Group) []faul
 		g.checkTag(l)
 	}
 	g.checkDestinations()
-	if v, err := inv.WantedVersion(of, nil); err == nil {
+	if v, err := inv.TargetVersion(of, nil); err == nil {
 		g.checkParams(v.NetworkManagers)
 	}
 	return g.faults

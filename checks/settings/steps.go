@@ -10,7 +10,7 @@ import (
 
 // This file has the rules about the next steps of a setup.
 
-func ofNotPacked(inv *inventory.Inventory, o *inventory.OSImage) []fault {
+func ofNotBuilt(inv *inventory.Inventory, o *inventory.OSImage) []fault {
 	if _, ok := inv.NewestVersion(o.ID); ok {
 		return nil
 	}

@@ -22,7 +22,7 @@ type target struct {
 // eachTarget applies a rule to the groups, and to the nodes with own settings. A node does not repeat a fault of its group.
 func eachTarget(find func(target) []fault) finder {
 	of := func(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) []fault {
-		v, err := inv.WantedVersion(g, n)
+		v, err := inv.TargetVersion(g, n)
 		if err != nil {
 			return nil // other rules report a missing version
 		}
@@ -126,8 +126,8 @@ func ofSecureBoot(t target) []fault {
 	return plain(advice, method.SecureBootFaults(t.group.Chain(), t.image().Name, t.version.SecureBoot)...)
 }
 
-// OfVersion returns the warnings for a pack: the faults that the groups of an osimage have with a new version. The pack itself
-// reports the compressed root and Secure Boot, because it knows the causes in the tree.
+// OfVersion returns the warnings for a build: the faults that the groups of an osimage have with a new version. The build itself
+// reports the compressed root and Secure Boot, because it knows the causes in the image directory.
 func OfVersion(inv *inventory.Inventory, osimage inventory.ID, v inventory.ImageVersion) []string {
 	v.Image = osimage
 	var all []fault

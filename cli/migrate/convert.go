@@ -183,7 +183,7 @@ func (c *converter) variables(n *node) map[string]value {
 
 var secretName = regexp.MustCompile(`(?i)passw|passphrase|(^|[^a-z])pass$|pwd?$|secret|token|credential|(private|api|munge).?key`)
 
-// osimage returns the osimage of a node, and adds a missing osimage without a tree.
+// osimage returns the osimage of a node, and adds a missing osimage without an image directory.
 func (c *converter) osimage(n *member) string {
 	name := n.image.use()
 	if name == "" {
@@ -195,15 +195,15 @@ func (c *converter) osimage(n *member) string {
 		return name
 	}
 	c.lines["osimages/"+name] = cmp.Or(n.image.line, n.line)
-	c.images = append(c.images, Image{name, c.trees[n.image.text]})
+	c.images = append(c.images, Image{name, c.imageDirs[n.image.text]})
 	if _, exists := c.Existing.OSImages[name]; !exists {
-		c.doc.OSImages[name] = inventory.Given(inventory.OSImageSettings{Path: c.treeOf(name)})
+		c.doc.OSImages[name] = inventory.Given(inventory.OSImageSettings{Path: c.imageDirOf(name)})
 	}
 	return name
 }
 
-// treeOf returns the path that an import gives to a new osimage.
-func (c *converter) treeOf(image string) string {
+// imageDirOf returns the path that an import gives to a new osimage.
+func (c *converter) imageDirOf(image string) string {
 	return path.Join(cmp.Or(c.settings.Path, inventory.DefaultClusterSettings().Path), "os", image)
 }
 
@@ -212,9 +212,9 @@ func (c *converter) presentImage(image string) string {
 	if _, exists := c.Existing.OSImages[image]; exists {
 		return image
 	}
-	tree := c.treeOf(image)
+	imageDir := c.imageDirOf(image)
 	for name, p := range c.Existing.OSImages {
-		if p.Value.Path == tree {
+		if p.Value.Path == imageDir {
 			return name
 		}
 	}

@@ -87,8 +87,8 @@ type Loss struct {
 
 // Image is an osimage.
 type Image struct {
-	Name string
-	Tree string // the probable directory on the server of the other program, or ""
+	Name     string
+	ImageDir string // the probable directory on the server of the other program, or ""
 }
 
 // fileWithNodes tells, for each program, which of its files Read needs.
@@ -109,7 +109,7 @@ func Read(file string, content []byte, o Options) (Result, error) {
 	if len(text) > maxBytes || bytes.Count(text, []byte("\n"))+bytes.Count(text, []byte(",")) > maxValues {
 		return Result{}, input.BadFile("%s has more than %d MB or %d values: import it in parts", file, maxBytes>>20, maxValues)
 	}
-	s := &site{file: file, program: Recognize(content), ledger: newLedger(), trees: map[string]string{}, hosts: map[string]netip.Addr{}}
+	s := &site{file: file, program: Recognize(content), ledger: newLedger(), imageDirs: map[string]string{}, hosts: map[string]netip.Addr{}}
 	if s.program == XCAT {
 		readXCAT(s, string(text))
 	} else {
@@ -137,7 +137,7 @@ type site struct {
 	nodes         []*node
 	devices       []*device
 	networks      []*network            // only the declared networks
-	trees         map[string]string     // by the name of the image in the file
+	imageDirs     map[string]string     // by the name of the image in the file
 	domain        value                 // of the nodes whose network has no domain
 	forwarders    []value               // the name servers of the old server
 	hosts         map[string]netip.Addr // the names that only the other program resolves, such as warewulf and n1-ib0

@@ -61,7 +61,7 @@ func (c *converter) nameImagesAndTags() {
 				reason += ", which exists already: check that it is the same image"
 			}
 			c.drop(n.name, n.image, reason)
-			c.trees[name] = c.trees[n.image.text]
+			c.imageDirs[name] = c.imageDirs[n.image.text]
 			n.image.text = name
 		}
 		for i, tag := range n.tags {

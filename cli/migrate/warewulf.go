@@ -118,7 +118,7 @@ func (w *warewulf) node(n *node, own fields) {
 	f := w.inherit(n, own)
 	n.image, n.comment = f.take("image name"), f.take("comment")
 	if n.image.text != "" {
-		w.trees[n.image.text] = path.Join("/var/lib/warewulf/chroots", n.image.text, "rootfs")
+		w.imageDirs[n.image.text] = path.Join("/var/lib/warewulf/chroots", n.image.text, "rootfs")
 	}
 	w.listOldDefaults(n, f)
 	var options []value

@@ -171,7 +171,7 @@ func (x *xcat) osimage(o *stanza) {
 	useAll(image.options, image.method) // each node tracks them again
 	x.images[o.name] = image
 	if directory := o.attributes["rootimgdir"].text; directory != "" {
-		x.trees[o.name] = path.Join(directory, "rootimg")
+		x.imageDirs[o.name] = path.Join(directory, "rootimg")
 		x.reach(o.attributes["rootimgdir"])
 		delete(o.attributes, "rootimgdir") // a path can look like an expression
 	}

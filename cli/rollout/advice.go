@@ -53,7 +53,7 @@ func (n *node) wayOutOfDraft() string {
 	return "the version is a draft, so other nodes do not boot it. To return to the promoted version, run " + command
 }
 
-// blamesVersion reports whether the wanted version is the probable cause of a failure.
+// blamesVersion reports whether the target version is the probable cause of a failure.
 func (r *rollout) blamesVersion(n *node) bool {
 	if n.afterwards.Excused {
 		return false
@@ -132,7 +132,7 @@ func (r *rollout) rollback(blamed []*node) (commands []string) {
 	return append(commands, again)
 }
 
-// rollbackCommand prefers the command from after the failure, unless a pack has replaced the version since then.
+// rollbackCommand prefers the command from after the failure, unless a build has replaced the version since then.
 func (n *node) rollbackCommand() string {
 	if n.afterwards.System.Version == n.To {
 		return n.rollback

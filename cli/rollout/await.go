@@ -112,14 +112,14 @@ func (t *turn) watch(ctx context.Context, w *watch, now time.Duration, isLast bo
 	return lack
 }
 
-// repeatTest returns what a current node still lacks at the timeout, or nil. It ends early if the wanted version changes.
+// repeatTest returns what a current node still lacks at the timeout, or nil. It ends early if the target version changes.
 func (t *turn) repeatTest(ctx context.Context) *failure {
 	var w watch
-	wanted := t.node.State.Wanted
+	target := t.node.State.Target
 	for t.lack != nil {
 		now, err := t.observe(ctx)
 		isLate := t.Timeout > 0 && now >= t.Timeout
-		if err != nil || t.node.State.Wanted != wanted || isLate {
+		if err != nil || t.node.State.Target != target || isLate {
 			break
 		}
 		if state.MayRun(t.node.State) {

@@ -47,7 +47,7 @@ const n1FailsAlone = "failed .* redeployed redeployed; n1 failed, and the limit 
 var brokenStories = map[string]func(w *world){
 	"a machine that has hung since the build goes last": func(w *world) {
 		w.advice = "luna osimage rollback compute"
-		w.pack("")
+		w.build("")
 		w.hang(w.hosts[0])
 		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", n1FailsAlone)
 		w.expectText("^batch 3: n1$")
@@ -63,7 +63,7 @@ var brokenStories = map[string]func(w *world){
 	"a broken machine alone condemns nothing": func(w *world) {
 		w.advice = "luna osimage rollback compute"
 		w.hang(w.hosts[0])
-		w.pack("")
+		w.build("")
 		w.expect("n1", with(""), "n1 reset", "failed .*; n1 failed, and the limit of failures is 0")
 		w.expectText("was not healthy before.*`luna node set n1 maintenance=broken`")
 		w.expectWarnings(0)
@@ -71,7 +71,7 @@ var brokenStories = map[string]func(w *world){
 	},
 	"healthy nodes do not wait for a broken machine in another command": func(w *world) {
 		w.hang(w.hosts[0])
-		w.pack("")
+		w.build("")
 		patient := with("")
 		patient.Timeout = time.Hour
 		ctx, cancel := context.WithCancel(w.t.Context())
@@ -93,7 +93,7 @@ var brokenStories = map[string]func(w *world){
 	"broken machines try an untried version one at a time": func(w *world) {
 		w.unplug(w.hosts[0])
 		w.hang(w.hosts[1])
-		w.pack("")
+		w.build("")
 		tolerant := with("")
 		tolerant.MaxFailures = 1
 		w.expect("n[1-2]", with(""), "n2 reset", "pending failed .*")
@@ -101,13 +101,13 @@ var brokenStories = map[string]func(w *world){
 		w.expect("n[1-2]", tolerant, "n1 reset, n2 reset", "redeployed failed [^;]*")
 	},
 	"a current node without SSH waits for the healthy nodes": func(w *world) {
-		w.pack("")
+		w.build("")
 		w.expectCanaries("n1", with(""), "n1")
 		w.locked(func() { w.hosts[0].faults = []string{"sshd"} })
 		w.expect("*", with(""), "n2 reset, n3 reset", "failed .* redeployed redeployed; the current node n1 has failed")
 	},
 	"a current node that fails a check of its peer holds nobody back": func(w *world) {
-		w.pack("")
+		w.build("")
 		w.expectCanaries("n[1-2]", with("check"), "n1")
 		w.locked(func() { w.hosts[0].faults = []string{"check"} })
 		w.expect("n1,n3", with("check"), "", "failed .* pending; the current node n1 has failed") // the check may be wrong
@@ -115,7 +115,7 @@ var brokenStories = map[string]func(w *world){
 	},
 	"a node that was switched off in good health can condemn a change": func(w *world) {
 		w.powerOff(w.hosts[0])
-		w.pack("init")
+		w.build("init")
 		w.expect("n1", with("force"), "n1 on", "failed .*; the canary n1 has failed")
 		w.expectWarnings(1)
 	},
@@ -123,7 +123,7 @@ var brokenStories = map[string]func(w *world){
 		w.stage()
 		w.hang(w.hosts[0])
 		w.locked(func() { w.hosts[0].isDefective = false })
-		w.pack("")
+		w.build("")
 		w.expectCanaries("n1", with(""), "n1")
 		if w.hosts[0].version != w.versions[1] {
 			w.t.Errorf("n1 runs version %s", w.hosts[0].version)
@@ -132,7 +132,7 @@ var brokenStories = map[string]func(w *world){
 	"the advice takes a broken machine back from a draft": func(w *world) {
 		w.stage()
 		w.hang(w.hosts[0])
-		w.pack("")
+		w.build("")
 		w.expect("n1", with(""), "n1 reset", "failed .*")
 		if option := canary.SpareDrafts(w.machine.View(), []string{"n1"}); option != " --promoted" {
 			w.t.Errorf("the option is %q", option)
@@ -140,7 +140,7 @@ var brokenStories = map[string]func(w *world){
 	},
 	"a node in maintenance obeys only its own name": func(w *world) {
 		w.setMaintenance("n1", "ticket 4712")
-		w.pack("")
+		w.build("")
 		w.expect("*", with("force"), "n2 reset, n3 reset", "skipped redeployed redeployed")
 		w.expectText(`in maintenance \(ticket 4712\)`)
 		w.expect("@maintenance", with("force"), "", "skipped")
@@ -148,7 +148,7 @@ var brokenStories = map[string]func(w *world){
 		slurm.Guard = func(context.Context, string) error { return nil }
 		w.expect("n1", slurm, "", "skipped")
 		w.expect("n1", with(""), "n1 reset", "redeployed")
-		w.pack("init")
+		w.build("init")
 		w.expect("n1", with(""), "n1 reset", "failed .*")
 		w.expectWarnings(0)
 	},
@@ -164,11 +164,11 @@ var brokenStories = map[string]func(w *world){
 		w.expectWarnings(0)
 	},
 	"a canary that still hangs in its boot tries the correction": func(w *world) {
-		w.pack("kernel")
+		w.build("kernel")
 		short := with("")
 		short.Timeout = 10 * time.Second
 		w.expect("*", short, "n1 reset", n1Fails)
-		w.pack("script")
+		w.build("script")
 		w.expect("*", with(""), "n1 reset", n1Fails)
 	},
 	"the status names a command that works for a canary that is off": func(w *world) {
@@ -184,13 +184,13 @@ var brokenStories = map[string]func(w *world){
 	},
 	"an overruled canary does not try again first": func(w *world) {
 		w.hosts[0].isDefective = true
-		w.pack("")
+		w.build("")
 		w.expect("*", with(""), "n1 reset", n1Fails)
 		w.expect("*", with("overrule"), "n1 reset, n2 reset, n3 reset", n1FailsAlone)
 		w.expectWarnings(0)
 	},
 	"a suspected machine blocks nothing in its maintenance": func(w *world) {
-		w.pack("")
+		w.build("")
 		w.powerOn(w.hosts[1])
 		w.hosts[0].isDefective = true
 		w.expect("n1,n3", with(""), "n1 reset", "failed .* pending; the canary n1 has failed")
@@ -217,7 +217,7 @@ var brokenStories = map[string]func(w *world){
 		w.expectCanaries("n3", with("force"))
 	},
 	"a refusal of foreign data condemns nothing": func(w *world) {
-		w.pack("")
+		w.build("")
 		w.hosts[0].refusal = released.DisksRefused + "sda has other data" + released.ToPermit + "luna node reinstall n1 --wipe"
 		tolerant := with("")
 		tolerant.MaxFailures = 1
@@ -225,7 +225,7 @@ var brokenStories = map[string]func(w *world){
 		w.expectWarnings(0)
 	},
 	"a layout that would lose the node's own data is a failed change": func(w *world) {
-		w.pack("")
+		w.build("")
 		w.hosts[0].refusal = released.DisksRefused + "no space" + released.OwnLoss + "/data" + released.ToPermit + "luna node reinstall n1 --wipe --erase-kept"
 		w.expect("*", with(""), "n1 reset", n1Fails)
 	},
@@ -243,7 +243,7 @@ func TestThreeFailuresInTheLastBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 0, 4, 0)
 		w.advice = "luna osimage rollback compute"
-		w.pack("")
+		w.build("")
 		for _, h := range w.hosts[1:] {
 			h.isDefective = true
 		}
@@ -305,7 +305,7 @@ func (s *brokenSite) change(kind string, isBad bool, step int) {
 	}
 	switch kind {
 	case "version":
-		s.pack(fault("", "kernel", "script", "init", "sshd", "login", "command"))
+		s.build(fault("", "kernel", "script", "init", "sshd", "login", "command"))
 	case "option":
 		s.setOptions(fmt.Sprint(fault("good=", "init=", "login="), step))
 	default:

@@ -31,7 +31,7 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 			d = asOverruled(d)
 		}
 		n.api = d
-		n.To = d.Wanted
+		n.To = d.Target
 		n.Canary = false
 		n.Maintenance = d.State.Maintenance
 		nodes = append(nodes, n)
@@ -61,7 +61,7 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 func asOverruled(d api.Deployment) api.Deployment {
 	s := *d.Standing
 	if s.Withheld != "" {
-		d.Wanted = s.Withheld
+		d.Target = s.Withheld
 		s.System.Version = s.Withheld
 		s.Withheld = ""
 		s.Draft = s.Kept.Draft
@@ -77,7 +77,7 @@ const bootsEntry = "the node boots netboot entry "
 func (r *rollout) decide(n *node) (nodeState, reason string) {
 	d := n.api
 	history := d.Standing.State()
-	hasWanted := d.Wanted != "" && d.Wanted == cmp.Or(d.State.Version, d.Standing.Restored)
+	hasTarget := d.Target != "" && d.Target == cmp.Or(d.State.Version, d.Standing.Restored)
 	switch {
 	case d.State.Maintenance != "" && !r.namesOne:
 		return Skipped, maintenance.Skipped(d.State.Maintenance)
@@ -90,7 +90,7 @@ func (r *rollout) decide(n *node) (nodeState, reason string) {
 	case n.access.stranger != nil: // the BMC may belong to that machine, too
 		return Missed, n.access.stranger.Error()
 	case r.Version != "" && d.Standing.Group == "":
-		return Skipped, "the node is pinned to version " + d.Wanted
+		return Skipped, "the node is pinned to version " + d.Target
 	case d.Standing.Newer != "" && !d.LocalBoot:
 		return Skipped, "the node has got the newer version " + d.Standing.Newer + " meanwhile"
 	case r.Force:
@@ -103,13 +103,13 @@ func (r *rollout) decide(n *node) (nodeState, reason string) {
 		return Pending, ""
 	case d.LocalBoot:
 		return n.decideLocal()
-	case hasWanted && d.State.State == state.Down && !history.MayBeBroken():
+	case hasTarget && d.State.State == state.Down && !history.MayBeBroken():
 		return Skipped, "the node has its target version, but is down"
 	case d.Standing.Withheld != "": // the heads answer with the failed canary, or let the node go back to the last good version
 		return Pending, ""
 	case r.needsSettings(d), needsPromotion(d):
 		return Pending, ""
-	case hasWanted && d.Standing.Restored != "" && d.State.State != state.Booting:
+	case hasTarget && d.Standing.Restored != "" && d.State.State != state.Booting:
 		return Missed, "Luna does not know what the node runs since the restore of a backup: --settings restarts it"
 	case n.isCurrent():
 		return Current, ""
@@ -120,11 +120,11 @@ func (r *rollout) decide(n *node) (nodeState, reason string) {
 // decideLocal decides about a node that boots from its disk, so that a restart would install nothing.
 func (n *node) decideLocal() (state, reason string) {
 	d := n.api
-	hasWanted := d.Wanted != "" && d.Wanted == d.State.Version
+	hasTarget := d.Target != "" && d.Target == d.State.Version
 	switch {
-	case n.isCurrent(), hasWanted && d.Standing.Failure != "":
+	case n.isCurrent(), hasTarget && d.Standing.Failure != "":
 		return Current, ""
-	case hasWanted:
+	case hasTarget:
 		return Skipped, "the node has its target version on its disk, but does not answer"
 	case d.Installed:
 		return Skipped, "the node boots from its disk: an installation needs luna node reinstall"
@@ -141,9 +141,9 @@ func needsPromotion(d api.Deployment) bool {
 	return d.Standing.Draft && !d.LocalBoot && d.Standing.Failure == ""
 }
 
-// isCurrent reports whether a node runs its wanted version. An answer of the SSH server replaces the answer to pings.
+// isCurrent reports whether a node runs its target version. An answer of the SSH server replaces the answer to pings.
 func (n *node) isCurrent() bool {
-	return state.IsCurrent(n.api.State, n.api.Wanted, n.access.hasSSH()) && !isReinstalled(n.api)
+	return state.IsCurrent(n.api.State, n.api.Target, n.access.hasSSH()) && !isReinstalled(n.api)
 }
 
 // needsSettings reports whether --settings restarts a node. A sync is enough for other files, unless the node has failed with them.
@@ -158,10 +158,10 @@ func (o Options) needsSettings(d api.Deployment) bool {
 	}
 }
 
-// actionOf returns how the turn of a node begins. A restart must not interrupt an installation, or the start of the wanted version.
+// actionOf returns how the turn of a node begins. A restart must not interrupt an installation, or the start of the target version.
 func (r *rollout) actionOf(n *node) action {
 	d := n.api
-	isStarting := d.State.State == state.Booted && d.State.Version == d.Wanted && d.Standing.Failure == ""
+	isStarting := d.State.State == state.Booted && d.State.Version == d.Target && d.Standing.Failure == ""
 	switch {
 	case n.mustRestart:
 		return restart
@@ -237,13 +237,13 @@ func (n *node) rank() int {
 		return 4
 	case !state.MayRun(s), s.Incomplete != "", n.access.survey.Missing != nil:
 		return 3
-	case s.Version == n.api.Wanted:
+	case s.Version == n.api.Target:
 		return 1
 	}
 	return 2
 }
 
-// qualify corrects the result of a healthy node that has its wanted version, but not its wanted settings.
+// qualify corrects the result of a healthy node that has its target version, but not its target settings.
 func (n *node) qualify() {
 	if n.State != Current {
 		return

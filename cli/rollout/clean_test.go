@@ -254,9 +254,9 @@ var cleanStories = map[string]func(ctx context.Context, s *stoppable, o Options)
 		o.Force = true
 		s.expect(ctx, "n1", o, "0 n1 reset", "redeployed bmc")
 		s.expect(ctx, "n2", o, "0 n2 on", "redeployed bmc")
-		s.pack("script")
+		s.build("script")
 		s.powerOn(s.host("n3"))
-		s.pack("")
+		s.build("")
 		s.expect(ctx, "n3", o, "0 n3 reset", "redeployed bmc")
 	},
 	"a node has just lost its power": func(ctx context.Context, s *stoppable, o Options) {
@@ -290,7 +290,7 @@ var cleanStories = map[string]func(ctx context.Context, s *stoppable, o Options)
 		s.expect(ctx, "n1", o, "0 n1 button", "restarted bmc interrupted during the shutdown: if the node stays off, switch it on with lpower")
 	},
 	"a system that fails its check after a kexec shuts down, too": func(ctx context.Context, s *stoppable, o Options) {
-		s.pack("check")
+		s.build("check")
 		o.Kexec, o.Check = true, "gpu"
 		s.expect(ctx, "n1", o, "1 n1 reboot", "failed reboot not back .* restart through the firmware: .*no GPU")
 	},
@@ -301,7 +301,7 @@ func TestCleanRestarts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, 0, 3, 0)
-				w.pack("")
+				w.build("")
 				o := with("")
 				o.ShutdownTimeout = DefaultShutdownTimeout
 				story(t.Context(), &stoppable{process: w.newProcess()}, o)

@@ -89,28 +89,28 @@ const (
 
 var stories = map[string]func(w *world){
 	"a lost card stops at the canary, also in a repeated command": func(w *world) {
-		w.pack("card")
+		w.build("card")
 		w.expect("*", with(""), "n1 reset", "failed .*interface ib0 is missing: the node has only eno1. pending pending; the canary n1 has failed")
 		w.expect("n1", with(""), "", "failed .*interface ib0 is missing.*")
 		w.expect("*", with("force"), "n1 reset", n1Fails)
-		w.pack("")
+		w.build("")
 		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
 	},
 	"a card that was missing before is a warning": func(w *world) {
-		w.pack("card")
+		w.build("card")
 		w.powerOn(w.hosts...)
-		w.pack("card")
+		w.build("card")
 		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed.* redeployed.* redeployed.*")
 		w.expectText("warning: interface ib0 is missing")
 	},
 	"a lockout, a failed command and a rejection by Slurm stop at the canary": func(w *world) {
-		w.pack("login")
+		w.build("login")
 		w.expect("*", with(""), "n1 reset", "failed .*root can no longer log in: permission denied.* pending pending; the canary n1 has failed")
 		w.expect("*", with("force"), "n1 reset", n1Fails)
-		w.pack("command")
+		w.build("command")
 		w.expect("*", with(""), "n1 reset", "failed .*postscript: line 1: nonsense: exit 127.* pending pending; the canary n1 has failed")
 		w.setFile("good for Slurm")
-		w.pack("")
+		w.build("")
 		slurm := with("force")
 		slurm.Accepted = func(context.Context, string) error { return Rejection("Low RealMemory") }
 		w.expect("*", slurm, "n1 reset", "failed .Low RealMemory. pending pending; the canary n1 has failed")
@@ -122,7 +122,7 @@ var stories = map[string]func(w *world){
 	},
 	"a power failure does not spread a failed version": func(w *world) {
 		w.advice = "luna osimage rollback compute"
-		w.pack("sshd")
+		w.build("sshd")
 		w.powerOn(w.hosts[2])
 		w.expect("n1", with(""), "n1 reset", "failed .*")
 		w.expect("n3", with(""), "n3 reset", "redeployed")
@@ -135,7 +135,7 @@ var stories = map[string]func(w *world){
 		w.expectText("warning: version .* has failed on n1")
 	},
 	"a healthy canary tries again before a node goes back": func(w *world) {
-		w.pack("")
+		w.build("")
 		tooShort := with("")
 		tooShort.Timeout = 8 * time.Second
 		w.expect("n1", tooShort, "n1 reset", "failed .*")
@@ -150,14 +150,14 @@ var stories = map[string]func(w *world){
 	},
 	"a refused connection is no missing route": func(w *world) {
 		w.expectCanaries("*", with("force"), "n1")
-		w.pack("sshd")
+		w.build("sshd")
 		w.powerOn(w.hosts...)
 		w.expect("n[2-3]", with(""), "", "failed .*SSH server.* failed .*")
 	},
 	"a lockout of all nodes is no missing key": func(w *world) {
 		w.advice = "luna osimage rollback compute"
 		w.expectCanaries("*", with("force"), "n1")
-		w.pack("login")
+		w.build("login")
 		w.powerOn(w.hosts...)
 		w.expect("n[2-3]", with(""), "", "failed .*can no longer log in.* failed .*; the current nodes n.2-3. have failed")
 		w.expectText("If it is at fault, roll it back")
@@ -165,7 +165,7 @@ var stories = map[string]func(w *world){
 		w.expectText("If other nodes with this version have the same fault, run `" + w.advice)
 	},
 	"a reset by hand does not prove a kexec": func(w *world) {
-		w.pack("kexec")
+		w.build("kexec")
 		time.AfterFunc(15*time.Second, func() { w.reset(true, w.hosts[0]) })
 		w.expect("*", with("kexec"), "n1 kexec, n2 reset, n3 reset", "redeployed redeployed redeployed")
 		w.expectText("returned through its firmware")
@@ -200,28 +200,28 @@ var stories = map[string]func(w *world){
 	},
 	"after a restore, no node is current": func(w *world) {
 		backup := w.backup()
-		w.pack("")
+		w.build("")
 		w.expectCanaries("*", with(""), "n1")
 		w.restore(backup)
 		w.expect("*", with(""), "", "missed missed missed")
 		w.expect("n1", with("settings"), "n1 reset", "redeployed")
-		w.pack("")
+		w.build("")
 		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
 	},
 	"a defective machine leads to no rollback": func(w *world) {
 		w.advice = "luna osimage rollback compute"
 		w.hosts[2].isDefective = true
-		w.pack("")
+		w.build("")
 		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed redeployed failed .*the limit of failures is 0")
 		w.expectText("^2 other nodes run this version, so suspect the machine.*maintenance=")
-		w.pack("")
+		w.build("")
 		w.powerOn(w.hosts[:2]...)
 		w.expect("*", with(""), "n3 reset", "current current failed .*the limit of failures is 0")
 		w.expectText("^2 other nodes run this version, so suspect the machine")
 		w.expectCanaries("n[1-2]", with("force"), "n1")
 	},
 	"Ctrl-C does not forget a failing check": func(w *world) {
-		w.pack("check")
+		w.build("check")
 		w.interrupt("*", with("check"), 45*time.Second)
 		w.expectText("n1: not back yet: the check has failed: no GPU")
 		w.expect("*", with(""), "", "pending pending pending; the canary n1 had not passed its test .* with the same --check.*")
@@ -229,7 +229,7 @@ var stories = map[string]func(w *world){
 	},
 	"a proven system needs no canary": func(w *world) {
 		w.remove("file", "/etc/nodes")
-		w.pack("")
+		w.build("")
 		w.expectCanaries("n2", with(""), "n2")
 		w.expectCanaries("*", with(""))
 		w.apply(`{"nodes": {"n1": {"comment": "x", "tags": ["a"]}, "n9": {"group": "cpu"}}, "groups": {"cpu": {"comment": "x"}}}`)
@@ -251,7 +251,7 @@ var stories = map[string]func(w *world){
 		w.expectCanaries("*", with("force"), "n2")
 	},
 	"no option but overrule passes a failure": func(w *world) {
-		w.pack("sshd")
+		w.build("sshd")
 		w.expect("*", with("force kexec"), "n1 kexec", n1Fails) // n1 answers pings, so it gets no reset
 		w.expect("*", with("force kexec"), "n1 reset", n1Fails)
 		w.expect("n1", with(""), "", "failed .*SSH server.*; the current node n1 has failed")
@@ -265,7 +265,7 @@ var stories = map[string]func(w *world){
 		w.expect("n3", with("overrule no-canary"), "n3 reset", "failed .*")
 	},
 	"a command without canaries waits for a running canary": func(w *world) {
-		w.pack("sshd")
+		w.build("sshd")
 		var first sync.WaitGroup
 		first.Go(func() { w.newProcess().redeploy(w.t.Context(), "n1", with("")) })
 		time.Sleep(10 * time.Second) // of the simulated clock
@@ -276,7 +276,7 @@ var stories = map[string]func(w *world){
 		}
 	},
 	"a node whose SSH server starts late does not pass the canary of kexec": func(w *world) {
-		w.pack("kexec")
+		w.build("kexec")
 		w.expect("n1", with(""), "n1 reset", "redeployed")
 		p := w.newProcess()
 		nodes, _ := p.Deployments(w.t.Context(), "n2", false, inventory.Aim{})
@@ -287,7 +287,7 @@ var stories = map[string]func(w *world){
 		}
 	},
 	"a failure survives a rollback and the deletion of the canary": func(w *world) {
-		w.pack("init")
+		w.build("init")
 		w.expect("*", with(""), "n1 reset", n1Fails)
 		w.withdraw(w.versions[1])
 		w.expect("*", with(""), "n1 reset", "redeployed current current")
@@ -297,14 +297,14 @@ var stories = map[string]func(w *world){
 		w.expect("n2", with(""), "", n1Stops)
 	},
 	"a repair by hand proves nothing": func(w *world) {
-		w.pack("sshd")
+		w.build("sshd")
 		w.expect("*", with(""), "n1 reset", n1Fails)
 		w.hosts[0].faults = nil
 		w.expect("n1", with(""), "", "current")
 		w.expect("*", with(""), "n1 reset", n1Fails)
 	},
 	"only the same check clears a failed check": func(w *world) {
-		w.pack("check")
+		w.build("check")
 		w.expect("*", with("check"), "n1 reset", n1Fails)
 		w.expect("n1", with(""), "", "failed .*another --check.*")
 		w.expect("*", with("force"), "", "pending pending pending; .* with the same --check.*")
@@ -319,14 +319,14 @@ var stories = map[string]func(w *world){
 	"an old problem of all nodes is no failure": func(w *world) {
 		w.setFile("template")
 		w.powerOn(w.hosts...)
-		w.pack("")
+		w.build("")
 		report, err := Run(w.t.Context(), w.newProcess(), "*", with(""), func(string) {})
 		if last := report.Nodes[2]; err != nil || last.State != Redeployed || last.Canary || len(last.Notes) != 1 {
 			w.t.Errorf("%+v (%v)", report, err)
 		}
 	},
 	"a node that lpower has broken proves nothing": func(w *world) {
-		w.pack("sshd")
+		w.build("sshd")
 		w.powerOn(w.hosts[0])
 		w.expect("n1", with(""), "", "failed .*")
 		w.expect("*", with("force"), "n2 reset", "pending failed .* pending; the canary n2 has failed")
@@ -341,21 +341,21 @@ var stories = map[string]func(w *world){
 		w.expect("n[2-3]", with("force"), "n2 reset", "failed .* pending; the canary n2 has failed")
 	},
 	"no kexec after its failure on the canary": func(w *world) {
-		w.pack("kexec")
+		w.build("kexec")
 		w.hosts[1].noBMC = true
 		w.expect("n[1-2]", with("kexec"), "n1 kexec, n1 reset, n2 reboot", "redeployed redeployed")
 		w.expect("n3", with("kexec"), "n3 reset", "redeployed")
 	},
 	"a dead machine gives its place up after the time for a self-test": func(w *world) {
 		w.hosts[0].isDead = true
-		w.pack("")
+		w.build("")
 		w.expect("*", with(""), "n1 reset", n1Fails)
 		w.expect("n2", with(""), "", n1Stops)
 		time.Sleep(state.SelfTestTime)
 		w.expectCanaries("n[2-3]", with(""), "n2")
 	},
 	"a machine that the version has killed keeps its place": func(w *world) {
-		w.pack("sshd")
+		w.build("sshd")
 		w.expect("*", with(""), "n1 reset", n1Fails)
 		w.hosts[0].isDead = true
 		w.expect("*", with("force"), "n1 reset", n1Fails)
@@ -363,7 +363,7 @@ var stories = map[string]func(w *world){
 		w.expect("n2", with(""), "", n1Stops)
 	},
 	"only one node of a failed batch tries again": func(w *world) {
-		w.pack("script")
+		w.build("script")
 		w.expect("n[1-2]", with("no-canary"), "n1 reset, n2 reset", "failed .* failed .*")
 		w.expect("*", with(""), "n1 reset", n1Fails)
 	},
@@ -397,13 +397,13 @@ var stories = map[string]func(w *world){
 	},
 	"a repetition names the rollback again": func(w *world) {
 		w.advice = "luna osimage rollback compute"
-		w.pack("sshd")
+		w.build("sshd")
 		for range 2 {
 			w.expect("*", with("force"), "n1 reset", n1Fails+"; "+w.advice+"; luna node redeploy n1")
 		}
 	},
 	"others wait less than a minute for a killed command, and avoid its kexec": func(w *world) {
-		w.pack("kexec")
+		w.build("kexec")
 		ctx, cancel := context.WithCancel(w.t.Context())
 		p := w.newProcess()
 		time.AfterFunc(2500*time.Millisecond, func() {
@@ -420,7 +420,7 @@ var stories = map[string]func(w *world){
 		w.expect("*", with("kexec"), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
 	},
 	"a repetition resets the canary after the failed kexec of a killed command": func(w *world) {
-		w.pack("kexec")
+		w.build("kexec")
 		ctx, cancel := context.WithCancel(w.t.Context())
 		p := w.newProcess()
 		time.AfterFunc(2500*time.Millisecond, func() {
@@ -431,7 +431,7 @@ var stories = map[string]func(w *world){
 		w.expect("*", with("kexec"), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
 	},
 	"a node that is already booting is no canary": func(w *world) {
-		w.pack("sshd")
+		w.build("sshd")
 		w.locked(func() { w.boot(w.hosts[0], "crash") })
 		time.Sleep(10 * time.Second)
 		w.expect("*", with(""), "n2 reset", "pending failed .* pending; the canary n2 has failed")
@@ -441,14 +441,14 @@ var stories = map[string]func(w *world){
 		o.Guard = func(_ context.Context, node string) error { return map[string]error{"n1": errors.New("jobs")}[node] }
 		var done []string
 		o.Done = func(r Result) { done = append(done, r.State) }
-		w.pack("init")
+		w.build("init")
 		w.expect("*", o, "n2 kexec", "skipped failed .* pending; the canary n2 has failed")
 		if !slices.Equal(done, []string{Skipped, Failed}) {
 			w.t.Errorf("Done has got %v", done)
 		}
 	},
 	"a repetition takes the interrupted canary over": func(w *world) {
-		w.pack("")
+		w.build("")
 		ctx, cancel := context.WithTimeout(w.t.Context(), 10*time.Second)
 		defer cancel()
 		w.newProcess().redeploy(ctx, "*", with(""))
@@ -460,7 +460,7 @@ var stories = map[string]func(w *world){
 		}
 	},
 	"a call for each node survives a minute without heads": func(w *world) {
-		w.pack("")
+		w.build("")
 		time.AfterFunc(3*time.Second, func() { w.locked(func() { w.outage = time.Now().Add(time.Minute) }) })
 		var calls sync.WaitGroup
 		for _, h := range w.hosts {

@@ -33,7 +33,7 @@ type ownRecords struct {
 	mu     sync.Mutex
 	ledger *canary.Ledger
 	facts  map[string]canary.Facts
-	peers  map[string]canary.Sample // by wanted version
+	peers  map[string]canary.Sample // by target version
 }
 
 func withOwnRecords(c Cluster, selected []api.Deployment) *ownRecords {
@@ -45,9 +45,9 @@ func withOwnRecords(c Cluster, selected []api.Deployment) *ownRecords {
 	for i, d := range selected {
 		s := d.State
 		o.facts[s.Name] = canary.Facts{ID: inventory.ID(i + 1), State: s}
-		if state.MayRun(s) && o.peers[d.Wanted].Needs(s.Version) {
+		if state.MayRun(s) && o.peers[d.Target].Needs(s.Version) {
 			peer := canary.GroupPeer{Name: s.Name, Address: d.Address, Version: s.Version, Problems: state.SetupProblems(s)}
-			o.peers[d.Wanted] = append(o.peers[d.Wanted], peer)
+			o.peers[d.Target] = append(o.peers[d.Target], peer)
 		}
 	}
 	return o
@@ -62,14 +62,14 @@ func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool, 
 	for i, d := range all {
 		s := d.State
 		f := canary.Facts{
-			ID: o.facts[s.Name].ID, State: s, Wanted: inventory.System{Version: d.Wanted}, Local: d.LocalBoot,
+			ID: o.facts[s.Name].ID, State: s, Target: inventory.System{Version: d.Target}, Local: d.LocalBoot,
 			Exact: !s.Outdated || state.IsInFirmware(s),
 		}
 		o.facts[s.Name] = f
-		all[i].Standing = o.ledger.Standing(f, o.peers[d.Wanted])
+		all[i].Standing = o.ledger.Standing(f, o.peers[d.Target])
 		all[i].Standing.Format = inventory.FormatVersion
-		runsWanted := s.Version == d.Wanted && s.Up
-		mayBeCanary := s.State == state.Booting || state.IsTrying(s, d.Wanted) || runsWanted // of an earlier command
+		runsWanted := s.Version == d.Target && s.Up
+		mayBeCanary := s.State == state.Booting || state.IsTrying(s, d.Target) || runsWanted // of an earlier command
 		if !all[i].Standing.Known {
 			all[i].Standing.Damaged = mayBeCanary
 		}

@@ -4,7 +4,7 @@ import "slices"
 
 // The states of a Result.
 const (
-	Current    = "current"    // the node runs its wanted version, and is not known to lack a setting
+	Current    = "current"    // the node runs its target version, and is not known to lack a setting
 	Redeployed = "redeployed" // the node has returned
 	Skipped    = "skipped"    // the node does not run, takes no installation, or lacks only settings
 	Planned    = "planned"    // a dry run would restart the node

@@ -79,7 +79,7 @@ func (t *turn) follow(ctx context.Context) error {
 	case t.granted.Kexec:
 		t.record.Kexec = true
 		return t.afterKexec(ctx, err)
-	case hasNotLoaded, !t.node.Standing.Exact: // the node has not tried the wanted system
+	case hasNotLoaded, !t.node.Standing.Exact: // the node has not tried the target system
 		t.mustRestart = true
 		t.note("restarting: %v", err)
 		return err

@@ -1,4 +1,4 @@
-// Package rollout brings running nodes to their wanted version: a canary for each version first, then batches.
+// Package rollout brings running nodes to their target version: a canary for each version first, then batches.
 //
 // The heads decide which nodes may restart, and keep the results: see package canary. Before each batch, the rollout reads the
 // nodes again. So a repeated rollout continues an interrupted one, and a change of settings during a rollout gets its own canary. A
@@ -43,7 +43,7 @@ type Options struct {
 	Force       bool   // also restart nodes that are current, are off, have never booted, or boot from their disk
 	Settings    bool   // also restart nodes whose settings differ in more than files and accounts, or are unknown
 	Check       string // command that must succeed on a current node, and on a node before the node has returned
-	Overrule    bool   // forget the failures of the nodes and of their wanted systems first
+	Overrule    bool   // forget the failures of the nodes and of their target systems first
 	Promoted    bool   // stay on the promoted versions of staged osimages, and try no draft
 	Version     string // the draft to try in place of the newest one
 	DryRun      bool

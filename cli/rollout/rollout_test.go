@@ -58,7 +58,7 @@ func (s *site) want(version string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.machines {
-		m.Wanted, m.Rollback = version, "luna osimage rollback compute --to old"
+		m.Target, m.Rollback = version, "luna osimage rollback compute --to old"
 	}
 }
 
@@ -78,8 +78,8 @@ func (m *machine) state() state.NodeState {
 			s.State, s.Stage, s.Up = state.Up, plan.StageSuccess, true
 		}
 	}
-	if s.Outdated = s.Version != m.Wanted; s.Outdated {
-		s.Wanted = m.Wanted
+	if s.Outdated = s.Version != m.Target; s.Outdated {
+		s.Target = m.Target
 	}
 	return s
 }
@@ -127,7 +127,7 @@ func (s *site) on(name string, do func(*machine) error) error {
 
 func (s *site) boot(m *machine, method string) {
 	if !m.noNetboot {
-		m.booted, m.version, m.fault, m.off = time.Now(), m.Wanted, s.faults[m.Wanted], false
+		m.booted, m.version, m.fault, m.off = time.Now(), m.Target, s.faults[m.Target], false
 	}
 	if m.dead || method == ByKexec && m.hangsAfterKexec {
 		m.fault = "kernel"
@@ -258,7 +258,7 @@ var scenarios = []scenario{
 	}, "0 n1 reset, 1 n2 reset, 3 n3 reset", "redeployed" + strings.Repeat(" failed (not back within 2m0s: the last stage is boot.request)", 2) +
 		" pending; n[2-3] failed, and the limit of failures is 1"}, // the version runs on n1
 	{"a canary for each version", func(s *site, _ *Options) {
-		s.machines[2].Wanted, s.machines[3].Wanted = "gpu", "gpu"
+		s.machines[2].Target, s.machines[3].Target = "gpu", "gpu"
 	}, "0 n1 reset, 0 n3 reset, 1 n2 reset, 1 n4 reset", allDone},
 	{"a pack during the rollout", func(s *site, o *Options) {
 		o.Batch, s.faults["newer"] = 0, "script"

@@ -70,12 +70,12 @@ func playSequence(t *testing.T, seed uint64, isStaged bool) {
 	}
 	s.backUp()
 	steps := []func(){
-		s.packVersion, s.packVersion, s.changeFile, s.changeFile, s.changeOptions, s.changeUnused, s.addSpare, s.takeBack,
+		s.buildVersion, s.buildVersion, s.changeFile, s.changeFile, s.changeOptions, s.changeUnused, s.addSpare, s.takeBack,
 		s.command, s.command, s.command, s.command, s.repeat, s.repeat, s.callForEachNode, s.loseHeads,
 		s.losePower, s.usePower, s.usePower, s.syncSome, s.breakMachine, s.backUp, s.restoreBackup,
 	}
 	if isStaged {
-		steps = append(steps, s.packVersion, s.packVersion, s.packGood, s.packGood, s.command, s.command, s.promoteSome, s.rollBack, s.undo, s.undo, s.changePin, s.reinstall)
+		steps = append(steps, s.buildVersion, s.buildVersion, s.buildGood, s.buildGood, s.command, s.command, s.promoteSome, s.rollBack, s.undo, s.undo, s.changePin, s.reinstall)
 	}
 	for range 16 {
 		pick(s, steps...)()
@@ -92,15 +92,15 @@ func playSequence(t *testing.T, seed uint64, isStaged bool) {
 	s.checkRepair()
 }
 
-func (s *sequence) packVersion() {
+func (s *sequence) buildVersion() {
 	fault := pick(s, "", "", "kernel", "script", "init", "sshd", "login", "command", "kexec", "check")
 	if fault == "check" && s.usual.Check == "" {
 		fault = "sshd"
 	}
-	s.pack(fault)
+	s.build(fault)
 }
 
-func (s *sequence) packGood() { s.pack("") }
+func (s *sequence) buildGood() { s.build("") }
 
 // stageGroups spreads the hosts over three groups. Two of them have the same settings.
 func (s *sequence) stageGroups() {
@@ -129,7 +129,7 @@ func (s *sequence) reinstall() {
 	h := pick(s, s.hosts...)
 	s.logf("%s has localboot until its reinstallation", h.name)
 	s.apply(fmt.Sprintf(`{"nodes": {%q: {"localboot": true}}}`, h.name))
-	s.packVersion()
+	s.buildVersion()
 	s.apply(fmt.Sprintf(`{"nodes": {%q: {"localboot": false}}}`, h.name))
 	s.reset(true, h)
 }
@@ -292,7 +292,7 @@ func (s *sequence) checkRepair() {
 	image, _ := s.machine.View().OSImage("compute")
 	newest, _ := s.machine.View().NewestVersion(image.ID)
 	if newest == nil || (s.faults[newest.ID] != "" && s.faults[newest.ID] != "kexec") {
-		s.pack("")
+		s.build("")
 		o.Force = pick(s, false, true) || slices.ContainsFunc(s.hosts, s.countsAsOff)
 	}
 	ctx, cancel := context.WithTimeout(s.t.Context(), 9*time.Hour)

@@ -35,7 +35,7 @@ func (w *world) image() *inventory.OSImage {
 // target returns the version for the nodes of a group that have no pin, or "".
 func (w *world) target(group string) string {
 	g, _ := w.machine.View().Group(group)
-	if v, err := w.machine.View().TargetVersion(g, nil); err == nil {
+	if v, err := w.machine.View().IntendedVersion(g, nil); err == nil {
 		return v.ID
 	}
 	return ""
@@ -96,7 +96,7 @@ func (w *world) checkWaysBack(before *inventory.Inventory) {
 	for group, ids := range lists {
 		ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
 			_, existed := before.Version(id)
-			return !existed || w.image().IsWithdrawn(id) || canary.FailedOn(inv, id) != ""
+			return !existed || w.image().IsRolledBack(id) || canary.FailedOn(inv, id) != ""
 		})
 		for _, id := range ids[max(0, len(ids)-2):] {
 			if _, exists := inv.Version(id); !exists {
@@ -208,7 +208,7 @@ func oneByOne(flags string) Options {
 var stagingStories = map[string]func(w *world){
 	"a canary promotes a draft for its group": func(w *world) {
 		w.stage()
-		w.pack("")
+		w.build("")
 		w.expectBoots(1, 1, 1, 1)
 		w.expect("*", with("promoted"), "", "current current current current")
 		w.expectText("version 0*2 is a draft for group cpu,gpu")
@@ -222,14 +222,14 @@ var stagingStories = map[string]func(w *world){
 	"groups with the same settings need their own canaries": func(w *world) {
 		w.apply(`{"groups": {"gpu": {"kernopts": ""}}}`)
 		w.stage()
-		w.pack("")
+		w.build("")
 		w.expectCanaries("*", with(""), "n1", "n4")
 	},
 	"a group tries the version of another group, although a newer draft exists": func(w *world) {
 		w.stage()
-		w.pack("")
+		w.build("")
 		w.expectCanaries("n[1-3]", with(""), "n1")
-		w.pack("kernel")
+		w.build("kernel")
 		o := with("")
 		o.Version = w.versions[0]
 		w.expect("n1", o, "", "pending; version 0*1 is not a draft for group 'cpu'.*")
@@ -241,9 +241,9 @@ var stagingStories = map[string]func(w *world){
 	},
 	"the advised rollback changes no other group": func(w *world) {
 		w.stage()
-		w.pack("")
+		w.build("")
 		w.expectCanaries("n4", with(""), "n4")
-		w.pack("sshd")
+		w.build("sshd")
 		w.promote(w.versions[2])
 		w.expect("n[1-3]", with(""), "n1 reset", n1Fails)
 		w.expectWarning("rollback compute --to 0*2")
@@ -255,7 +255,7 @@ var stagingStories = map[string]func(w *world){
 	},
 	"a node that a rollback meets in its firmware counts as restarted": func(w *world) {
 		w.stage()
-		w.pack("")
+		w.build("")
 		w.during(24*time.Second, w.rollBack, func() {
 			w.expect("n[1-3]", oneByOne(""), "n1 reset, n2 reset", "redeployed redeployed pending; version 0*2 has been rolled back")
 		})
@@ -264,18 +264,18 @@ var stagingStories = map[string]func(w *world){
 	"a broken machine of another group does not block the way back": func(w *world) {
 		w.apply(`{"groups": {"gpu": {"kernopts": ""}}}`)
 		w.stage()
-		w.pack("")
+		w.build("")
 		w.expectCanaries("n[1-3]", with(""), "n1")
 		w.hosts[3].isDefective = true
 		w.expect("n4", with(""), "n4 reset", "failed .*")
-		w.pack("")
+		w.build("")
 		w.expectCanaries("n[1-3]", with(""), "n1")
 		w.rollBack()
 		w.expectCanaries("n[1-3]", with("promoted"))
 		w.expectVersions(2, 2, 2, 2)
 	},
 	"a canary that has gone back keeps the good version": func(w *world) {
-		w.pack("sshd")
+		w.build("sshd")
 		w.expect("n1", with(""), "n1 reset", "failed .*")
 		w.pin(w.hosts[0], w.versions[0])
 		w.expect("n1", with(""), "n1 reset", "redeployed")
@@ -284,7 +284,7 @@ var stagingStories = map[string]func(w *world){
 	},
 	"all canaries must return": func(w *world) {
 		w.stage()
-		w.pack("")
+		w.build("")
 		w.hosts[1].isDefective = true
 		two := with("")
 		two.Canaries = 2
@@ -294,7 +294,7 @@ var stagingStories = map[string]func(w *world){
 	},
 	"a pinned node promotes nothing": func(w *world) {
 		w.stage()
-		w.pack("")
+		w.build("")
 		w.pin(w.hosts[3], w.versions[1])
 		w.expect("n4", with(""), "n4 reset", "redeployed")
 		w.pin(w.hosts[3], "")
@@ -306,37 +306,37 @@ var stagingStories = map[string]func(w *world){
 	},
 	"a failed draft stays with its canary": func(w *world) {
 		w.stage()
-		w.pack("sshd")
+		w.build("sshd")
 		w.expect("n[1-3]", with(""), "n1 reset", n1Fails)
 		w.expectWarning("version 0*2 .* has failed on n1, so other nodes boot the last good version of their group. .*rollback compute --to 0*1")
 		w.expectBoots(2, 1, 1, 1)
 		w.expect("*", with("promoted"), "n1 reset", "redeployed current current current")
 		w.expectBoots(1, 1, 1, 1)
-		w.pack("sshd") // a colleague's build with the same fault
+		w.build("sshd") // a colleague's build with the same fault
 		w.expectBoots(1, 1, 1, 1)
 	},
 	"a failure withholds a promoted version": func(w *world) {
 		w.stage()
-		w.pack("")
-		w.pack("sshd")
+		w.build("")
+		w.build("sshd")
 		w.promote(w.versions[2])
 		w.expect("n[1-3]", with(""), "n1 reset", n1Fails)
 		w.expectBoots(3, 1, 1, 1)
 	},
 	"a rollback passes over drafts": func(w *world) {
 		w.stage()
-		w.pack("")
-		w.pack("")
+		w.build("")
+		w.build("")
 		w.expectCanaries("*", with(""), "n1", "n4")
 		for range 4 {
-			w.pack("")
+			w.build("")
 		}
 		w.rollBack()
 		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset, n4 reset", "redeployed redeployed redeployed redeployed")
 		w.expectVersions(1, 1, 1, 1)
 	},
 	"a rollback returns to a version from before the staging": func(w *world) {
-		w.pack("")
+		w.build("")
 		w.expectCanaries("*", with(""), "n1", "n4")
 		w.stage()
 		w.rollBack()
@@ -346,64 +346,64 @@ var stagingStories = map[string]func(w *world){
 	},
 	"builds keep the last proven versions": func(w *world) {
 		w.expectCanaries("*", with("force"), "n1", "n4")
-		w.pack("sshd")
+		w.build("sshd")
 		w.expectBoots(2, 2, 2, 2)
 		for range 4 {
-			w.pack("sshd")
+			w.build("sshd")
 		}
 		if _, exists := w.machine.View().Version(w.versions[0]); !exists {
 			w.t.Error("the only working version is deleted")
 		}
 	},
 	"a build does not change a rollout": func(w *world) {
-		w.pack("")
-		w.during(2*time.Second, func() { w.pack("kernel") }, func() {
+		w.build("")
+		w.during(2*time.Second, func() { w.build("kernel") }, func() {
 			w.expect("*", oneByOne(""), "n1 reset, n2 reset, n3 reset, n4 reset", "redeployed redeployed redeployed redeployed")
 		})
 		w.expectVersions(2, 2, 2, 2)
 	},
 	"a build does not change the rollout of a draft": func(w *world) {
 		w.stage()
-		w.pack("")
-		w.during(2*time.Second, func() { w.pack("kernel") }, func() {
+		w.build("")
+		w.during(2*time.Second, func() { w.build("kernel") }, func() {
 			w.expect("*", oneByOne(""), "n1 reset, n2 reset, n3 reset, n4 reset", "redeployed redeployed redeployed redeployed")
 		})
 		w.expectBoots(2, 2, 2, 2)
 	},
 	"a rollout takes no newer version away": func(w *world) {
-		w.pack("")
-		w.during(2*time.Second, func() { w.pack(""); w.reset(true, w.hosts[2]) }, func() {
+		w.build("")
+		w.during(2*time.Second, func() { w.build(""); w.reset(true, w.hosts[2]) }, func() {
 			w.expect("n[1-3]", oneByOne(""), "n1 reset, n2 reset", "redeployed redeployed skipped.*")
 		})
 		w.expectVersions(2, 2, 3, 1)
 	},
 	"a rollback stops a rollout": func(w *world) {
-		w.pack("")
+		w.build("")
 		w.during(10*time.Second, w.rollBack, func() {
 			w.expect("n[1-3]", with(""), "n1 reset", "redeployed pending pending; version 0*2 has been rolled back")
 		})
-		w.pack("")
+		w.build("")
 		w.during(10*time.Second, w.rollBack, func() { w.expect("n2", with(""), "n2 reset", "redeployed; version 0*3 has been rolled back") })
 	},
 	"the undo of a promotion stops a rollout": func(w *world) {
 		w.stage()
-		w.pack("")
+		w.build("")
 		w.during(30*time.Second, w.undo, func() {
 			w.expect("n[1-3]", oneByOne(""), "n1 reset, n2 reset", "redeployed redeployed pending; version 0*2 is no longer promoted for group 'cpu'")
 		})
 		w.expectBoots(1, 1, 1, 1)
 	},
 	"a killed command holds its version only for minutes": func(w *world) {
-		w.pack("")
+		w.build("")
 		w.kill("n1", with(""), 2*time.Second)
-		w.pack("")
+		w.build("")
 		time.Sleep(4 * time.Minute)
 		w.expectBoots(3, 3, 3, 3)
 	},
 	"the heads record the failure of a canary without its command": func(w *world) {
 		for _, fault := range []string{"script", "kernel", "command"} {
 			for _, end := range []func(string, Options, time.Duration){w.kill, w.interrupt} {
-				w.pack(fault)
+				w.build(fault)
 				end("n[1-3]", with(""), 2*time.Second)
 				time.Sleep(10 * time.Minute)
 				w.expectWarning("has failed on n1, so other nodes boot version 0*1")
@@ -415,7 +415,7 @@ var stagingStories = map[string]func(w *world){
 	},
 	"the status names a canary without a result": func(w *world) {
 		w.stage()
-		w.pack("")
+		w.build("")
 		w.interrupt("n[1-3]", with(""), 2*time.Second)
 		time.Sleep(time.Hour)
 		w.expectWarning("the canary n1 had not passed its test with version 0*2")

@@ -161,7 +161,7 @@ func (t *turn) afterRestart() string {
 	switch {
 	case t.node.LocalBoot, !t.hasOtherVersion():
 		return Redeployed
-	case now.Wanted != t.To: // the wanted version has changed since the restart
+	case now.Target != t.To: // the target version has changed since the restart
 		return Pending
 	}
 	t.setFailed("the node has installed version " + now.Version)
@@ -206,9 +206,9 @@ func (t *turn) fail(ctx context.Context, err error, first state.NodeState) {
 		t.record = t.result(canary.OutcomeInterrupted)
 	}
 	f := failureOf(err)
-	// The wanted system may be the reason why a node cannot be restarted.
-	hasWanted := t.node.Standing.Exact && first.Version == t.To
-	mayBeBroken := hasWanted && state.IsTrying(first, t.To) && !t.before.hasSSH()
+	// The target system may be the reason why a node cannot be restarted.
+	hasTarget := t.node.Standing.Exact && first.Version == t.To
+	mayBeBroken := hasTarget && state.IsTrying(first, t.To) && !t.before.hasSSH()
 	switch {
 	case ctx.Err() != nil && t.Method == "":
 		t.State = Pending
@@ -244,7 +244,7 @@ func (t *turn) setFailed(reason string) {
 // still be starting. A node with a recorded failure has had this time.
 func (t *turn) test(ctx context.Context) {
 	standing := t.node.Standing
-	wanted := t.node.State.Wanted
+	target := t.node.State.Target
 	lack := t.lacks(ctx)
 	if lack == nil && standing.Check != "" && !t.hasTest(standing.Check) {
 		lack = &failure{reason: otherTest(standing.Check) + " (" + standing.Failure + "): " + sameTest(standing.Check) + ", or add --overrule"}
@@ -254,7 +254,7 @@ func (t *turn) test(ctx context.Context) {
 		t.tell("repeating the test until the timeout: " + lack.reason)
 		lack = t.repeatTest(ctx)
 	}
-	isOutdated := (t.hasOtherVersion() || t.node.State.Wanted != wanted) && !t.node.LocalBoot
+	isOutdated := (t.hasOtherVersion() || t.node.State.Target != target) && !t.node.LocalBoot
 	switch {
 	case ctx.Err() != nil, isOutdated:
 	case lack == nil:

@@ -135,7 +135,7 @@ func newWorld(t *testing.T, seed uint64, nodes, inSecondGroup int) *world {
 	w.apply(`{"files": {
 		"/etc/motd": {"template": true, "content": "{{index .Vars \"rank\"}} {{index .Vars \"unused\"}}"},
 		"/etc/nodes": {"template": true, "content": "{{hostlist .Nodes}}"}}}`)
-	w.pack("")
+	w.build("")
 	w.setFile("good")
 	for i := range nodes {
 		h := &host{name: fmt.Sprint("n", i+1), group: "cpu"}
@@ -298,7 +298,7 @@ func (w *world) sync(hosts ...*host) {
 	})
 }
 
-func (w *world) pack(fault string) {
+func (w *world) build(fault string) {
 	w.locked(func() {
 		id := fmt.Sprintf("%016x", len(w.versions)+1)
 		w.logf("pack %s %q", id, fault)
@@ -313,7 +313,7 @@ func (w *world) pack(fault string) {
 	})
 }
 
-// withdraw replaces the list of withdrawn versions.
+// withdraw replaces the list of rolled-back versions.
 func (w *world) withdraw(version string) {
 	w.logf("withdraw %q", version)
 	w.locked(func() { w.epoch++ })
@@ -331,7 +331,7 @@ func (w *world) wanted(h *host) system {
 	f, _ := inv.File("/etc/site")
 	image, _ := inv.OSImage("compute")
 	cluster, _ := inv.Cluster()
-	s := system{version: history.NewWanted(inv).Of(n), file: f.Content, options: image.KernOpts}
+	s := system{version: history.NewTarget(inv).Of(n), file: f.Content, options: image.KernOpts}
 	s.unused, _ = strconv.Atoi(cluster.Vars["unused"])
 	for n := range inv.Nodes() {
 		if number, isSpare := strings.CutPrefix(n.Name, "spare"); isSpare {
@@ -418,7 +418,7 @@ func (w *world) recordSent(h *host, part string) {
 	w.do(inventory.RecordStatus{Sent: []inventory.SentRecord{outdated.Record(inv, n, part, time.Now())}})
 }
 
-// load gives a host its wanted system. A change between the turn and this moment is beyond the control of a rollout.
+// load gives a host its target system. A change between the turn and this moment is beyond the control of a rollout.
 // If this change is broken, the host becomes a further canary of its version.
 func (w *world) load(h *host, method string, granted int) {
 	h.system = w.wanted(h)
@@ -639,7 +639,7 @@ func (p *process) Deployments(ctx context.Context, nodes string, _ bool, aim inv
 		n, _ := inv.Node(s.Name)
 		standing := view.Standing(n)
 		hasBMC := !strings.HasPrefix(s.Name, "spare") && !p.host(s.Name).noBMC
-		all = append(all, api.Deployment{State: s, Wanted: standing.System.Version, BMC: hasBMC, Standing: standing, Rollback: p.advice})
+		all = append(all, api.Deployment{State: s, Target: standing.System.Version, BMC: hasBMC, Standing: standing, Rollback: p.advice})
 	}
 	return all, err
 }
@@ -763,7 +763,7 @@ func (p *process) overSSH(ctx context.Context, d api.Deployment, method, kexec s
 }
 
 func (p *process) Kexec(ctx context.Context, d api.Deployment) error {
-	return p.overSSH(ctx, d, ByKexec, d.Wanted)
+	return p.overSSH(ctx, d, ByKexec, d.Target)
 }
 
 func (p *process) Reboot(ctx context.Context, d api.Deployment) error {

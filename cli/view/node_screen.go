@@ -95,7 +95,7 @@ func imageText(n api.Node, state state.NodeState) string {
 	return strings.TrimRight(" "+versionText(n.OSImageVersion, state), " ")
 }
 
-// disksText returns what the next boot of a node does with its declared disks.
+// disksText returns what the next boot of a node does with its disk layout.
 func disksText(d api.NodeDisks) string {
 	text := map[string]string{
 		api.DisksInstalled: "installed: the node boots from its disk until luna node reinstall",
@@ -109,7 +109,7 @@ func disksText(d api.NodeDisks) string {
 	if d.EraseOthers {
 		text += "; the kept file systems of other nodes are erased"
 	}
-	if d.EraseKept {
+	if d.ErasePreserved {
 		text += "; the node's own kept file systems are erased"
 	}
 	if d.Erase != "" {

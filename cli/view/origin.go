@@ -108,7 +108,7 @@ func (t *ValueSources) OfNode(n api.Node) Origins {
 	}
 	pin := cmp.Or(n.Version, g.Version)
 	o.addOrDefault("version", pin, pin != nil, origin)
-	if wanted := cmp.Or(pin, t.bootVersionOf(g)); Deref(wanted) != n.OSImageVersion {
+	if target := cmp.Or(pin, t.bootVersionOf(g)); Deref(target) != n.OSImageVersion {
 		origin = "node" // the node has booted a different version
 	}
 	if n.Restored {
@@ -130,9 +130,9 @@ func (t *ValueSources) OfGroup(g api.Group) Origins {
 	for _, name := range slices.Sorted(maps.Keys(g.Interfaces)) {
 		o.addInterface(name, g.Interfaces[name], "group")
 	}
-	wanted := cmp.Or(g.Version, t.bootVersionOf(g))
+	target := cmp.Or(g.Version, t.bootVersionOf(g))
 	o.addOrDefault("version", g.Version, g.Version != nil, "group")
-	o.addOrDefault("osimage_version", wanted, wanted != nil, pinOrigin(g, "group"))
+	o.addOrDefault("osimage_version", target, target != nil, pinOrigin(g, "group"))
 	t.addShared(&o, g, "group", "")
 	t.addVars(&o, g, "group", nil)
 	return o

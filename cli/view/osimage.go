@@ -25,7 +25,7 @@ func OSImageTable(o api.OSImage, all bool) *Table {
 	return showTable(o.Name, withModern("osimage", withTests(fields, o), o), o.Comment)
 }
 
-// versionsCell returns a line per version: ID, creation time, size, state, heads, architecture. Further lines name the packing head and the users.
+// versionsCell returns a line per version: ID, creation time, size, state, heads, architecture. Further lines name the building head and the users.
 func versionsCell(versions []api.Version) string {
 	var lines []string
 	for i, v := range versions {
@@ -64,7 +64,7 @@ func versionNotes(v api.Version, isNewest bool) (notes []string) {
 	if v.LastGood && !isNewest {
 		notes = append(notes, "the last good version")
 	}
-	for _, use := range [][2]string{{"promoted for group", v.PromotedGroups}, {"failed on", v.FailedOn}, {"packed by", v.PackedBy}, {"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"runs on", v.Running}, {"outdated on", v.Outdated}} {
+	for _, use := range [][2]string{{"promoted for group", v.PromotedGroups}, {"failed on", v.FailedOn}, {"packed by", v.BuiltBy}, {"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"runs on", v.Running}, {"outdated on", v.Outdated}} {
 		if use[1] != "" {
 			notes = append(notes, use[0]+" "+shorten(use[1], maxHostlist))
 		}

@@ -26,7 +26,7 @@ func (s *Screen) Overview(c api.ClusterStatus, machines int, now time.Time) {
 	}
 	s.row([]int{10, s.width - 26}, "Heads", fmt.Sprintf("%d of %d alive, %s", alive, len(c.Heads), leader), now.Format("Mon 02 Jan 15:04"))
 	s.row([]int{10}, "Nodes", strings.TrimSuffix(fmt.Sprintf("%d: %s", c.Nodes.Total, CountsText(c.Nodes)), ": "))
-	for _, a := range c.Armed {
+	for _, a := range c.PendingWipes {
 		s.row([]int{10}, "Wipe", nodesText(len(a.Nodes))+": the next boot erases data; see luna status")
 	}
 	s.line("")

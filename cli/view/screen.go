@@ -131,7 +131,7 @@ func groupStates(states []state.NodeState) []*stateGroup {
 		}
 		switch s.State {
 		case state.Up, state.Booted:
-			key[2] = s.Version + s.Wanted + s.Settings
+			key[2] = s.Version + s.Target + s.Settings
 		case state.Failed, state.Stalled, state.Booting:
 			key[3] = s.Stage
 		}
@@ -187,8 +187,8 @@ func (g *stateGroup) text() string {
 	return strings.Join(list, ": ")
 }
 
-// versionText returns the first characters of the ID of an image version, and of the wanted version of an outdated node.
-// For a node with its wanted version, it adds what the settings need.
+// versionText returns the first characters of the ID of an image version, and of the target version of an outdated node.
+// For a node with its target version, it adds what the settings need.
 func versionText(id string, state state.NodeState) string {
 	switch {
 	case id == "" && state.Settings == api.SettingsUnknown:
@@ -198,7 +198,7 @@ func versionText(id string, state state.NodeState) string {
 	case !state.Outdated:
 		return fmt.Sprintf("%.8s%s", id, settingsTexts[state.Settings])
 	}
-	return fmt.Sprintf("%.8s, wanted %.8s", id, state.Wanted)
+	return fmt.Sprintf("%.8s, wanted %.8s", id, state.Target)
 }
 
 var settingsTexts = map[string]string{

@@ -44,7 +44,7 @@ func sampleStates() []state.NodeState {
 	}
 	add(340, 340, state.NodeState{State: state.Booting, Stage: "install.download", Percent: 9, Version: "8facd5aaaaaaaaaa", Boot: ago(6), Since: ago(6), Reported: ago(5), Reason: "the download is 10 times slower than the median of the nodes"})
 	old := up
-	old.Version, old.Outdated, old.Wanted = "b6ab9aaaaaaaaaaa", true, "c7bc0bbbbbbbbbbb"
+	old.Version, old.Outdated, old.Target = "b6ab9aaaaaaaaaaa", true, "c7bc0bbbbbbbbbbb"
 	add(400, 400, old)
 	add(401, 401, state.NodeState{State: state.New, Reason: "the node has no MAC address"})
 	return states

@@ -23,7 +23,7 @@ import (
 var version string
 
 func main() {
-	sandbox.ChrootChild()  // for the child process of lchroot and of packing
+	sandbox.ChrootChild()  // for the child process of lchroot and of building
 	consensus.CheckChild() // for the child process of the agent, which checks the Raft log
 	agent.ImageTestChild() // for the child process of luna osimage test
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -195,7 +195,7 @@ func smallSystem(t *testing.T) string {
 	return tree
 }
 
-func TestRepackSurvivesDamage(t *testing.T) {
+func TestRebuildSurvivesDamage(t *testing.T) {
 	t.Parallel()
 	tree := smallSystem(t)
 	for name, damage := range map[string]string{
@@ -224,7 +224,7 @@ func TestRepackSurvivesDamage(t *testing.T) {
 	}
 }
 
-func TestRepackOfACloneCompressesNothing(t *testing.T) {
+func TestRebuildOfACloneCompressesNothing(t *testing.T) {
 	tree := smallSystem(t)
 	s, err := Open(t.TempDir())
 	check(t, err)
@@ -236,7 +236,7 @@ func TestRepackOfACloneCompressesNothing(t *testing.T) {
 	}
 }
 
-func TestRepackNoticesAChangeAfterTheScan(t *testing.T) {
+func TestRebuildNoticesAChangeAfterTheScan(t *testing.T) {
 	tree := smallSystem(t)
 	s, err := Open(t.TempDir())
 	check(t, err)

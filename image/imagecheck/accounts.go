@@ -8,13 +8,13 @@ import (
 	"github.com/clustervision/luna/plan"
 )
 
-// IDs returns the first [plan.MaxImageIDs] IDs in /etc/passwd or /etc/group of a tree, by name. The result is nil if the file cannot be read.
+// IDs returns the first [plan.MaxImageIDs] IDs in /etc/passwd or /etc/group of an image directory, by name. The result is nil if the file cannot be read.
 func IDs(root, file string) map[string]int {
-	ids, _ := tree(root).ids(file)
+	ids, _ := imageDir(root).ids(file)
 	return ids
 }
 
-func (t tree) ids(file string) (ids map[string]int, complete bool) {
+func (t imageDir) ids(file string) (ids map[string]int, complete bool) {
 	for line := range strings.Lines(t.read(file)) {
 		fields := strings.Split(strings.TrimSpace(line), ":")
 		if len(fields) < 3 || len(fields[0]) > 255 {
@@ -36,7 +36,7 @@ func (t tree) ids(file string) (ids map[string]int, complete bool) {
 func (c checker) manyIDs() string {
 	var long []string
 	for _, file := range []string{"/etc/passwd", "/etc/group"} {
-		if _, complete := c.tree.ids(file); !complete {
+		if _, complete := c.imageDir.ids(file); !complete {
 			long = append(long, file)
 		}
 	}

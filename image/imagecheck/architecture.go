@@ -17,13 +17,13 @@ const headerSize = 4096
 // Architecture returns the architecture of an image by the name of Go, such as amd64 or arm64. The result is "" if the kernel and
 // init have unknown formats.
 func Architecture(image Image) (string, error) {
-	c := checker{Image: image, tree: tree(image.Tree)}
-	path, _ := c.tree.find(c.initPath())
+	c := checker{Image: image, imageDir: imageDir(image.ImageDir)}
+	path, _ := c.imageDir.find(c.initPath())
 	kernel := ArchitectureOf(c.Kernel)
 	program := ArchitectureOf(path)
 	if kernel != "" && program != "" && kernel != program {
 		return "", fmt.Errorf("the kernel %s in %s is for %s, but %s is for %s, so nodes cannot boot: install a kernel for %[5]s in the image",
-			c.KernelVersion, c.Tree, kernel, c.initPath(), program)
+			c.KernelVersion, c.ImageDir, kernel, c.initPath(), program)
 	}
 	return cmp.Or(kernel, program), nil
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/clustervision/luna/plan"
 )
 
-// DiskTools returns what a tree has of the tools that declared disks can need.
+// DiskTools returns what an image directory has of the tools that disk layouts can need.
 func DiskTools(dir string) (found []string) {
-	t := tree(dir)
+	t := imageDir(dir)
 	for _, program := range []string{"blkid", "mdadm", "mkfs.ext4", "mkfs.xfs", plan.ToolFAT, "mkswap"} {
 		if t.hasCommand(program) {
 			found = append(found, program)
@@ -42,14 +42,14 @@ func DiskTools(dir string) (found []string) {
 	return found
 }
 
-// isRHEL reports whether the tree belongs to the RHEL family, by the same file as the installer.
-func (t tree) isRHEL() bool {
+// isRHEL reports whether the image directory belongs to the RHEL family, by the same file as the installer.
+func (t imageDir) isRHEL() bool {
 	_, info := t.find("/etc/redhat-release")
 	return info != nil
 }
 
 // hasPackagedGRUB reports whether the directory of a distribution in the EFI system partition has a finished GRUB.
-func (t tree) hasPackagedGRUB() bool {
+func (t imageDir) hasPackagedGRUB() bool {
 	names, _ := fs.Glob(os.DirFS(string(t)), "boot/efi/EFI/*/grub*64.efi") // the pattern is valid
 	return slices.ContainsFunc(names, func(name string) bool { return !strings.Contains(strings.ToUpper(name), "/EFI/BOOT/") })
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/plan"
 )
 
-// A tree has GRUB for UEFI only if the installer can use the files.
+// An image directory has GRUB for UEFI only if the installer can use the files.
 func TestGRUBForUEFI(t *testing.T) {
 	rocky := files{"etc/redhat-release": "-> rocky-release", "etc/rocky-release": "Rocky Linux"}
 	modules := files{"usr/sbin/grub2-install": "program", "usr/lib/grub/x86_64-efi/kernel.img": "image"}
@@ -22,12 +22,12 @@ func TestGRUBForUEFI(t *testing.T) {
 		"others with modules":     {modules, true},
 		"others with the program": {files{"boot/efi/EFI/debian/grubx64.efi": "program"}, false},
 	} {
-		if got := slices.Contains(DiskTools(test.tree.image(t).Tree), plan.ToolGRUBUEFI); got != test.want {
+		if got := slices.Contains(DiskTools(test.tree.image(t).ImageDir), plan.ToolGRUBUEFI); got != test.want {
 			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}
 	image := rocky.image(t)
-	if got := FindSigned(image.Tree, image.Kernel).Problem; !strings.Contains(got, "dnf reinstall") {
+	if got := FindSigned(image.ImageDir, image.Kernel).Problem; !strings.Contains(got, "dnf reinstall") {
 		t.Errorf("the remedy does not help if the packages are installed: %s", got)
 	}
 }

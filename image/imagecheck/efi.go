@@ -13,7 +13,7 @@ import (
 // efiProgram is a boot loader or a kernel in the PE format of UEFI.
 type efiProgram struct {
 	*pe.File
-	path string // in the tree
+	path string // in the image directory
 }
 
 // parseEFI returns nil for a file in another format.

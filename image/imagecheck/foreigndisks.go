@@ -102,7 +102,7 @@ func (c checker) foreignUnits() (warnings []string) {
 	for _, name := range c.files("/etc/systemd/system/*.mount", "/etc/systemd/system/*.swap") {
 		text := c.settingsIn(name)
 		source := setting(text, "What")
-		isEnabled := func(t tree) bool { return t.unitIs(netconf.Enabled, path.Base(name)) }
+		isEnabled := func(t imageDir) bool { return t.unitIs(netconf.Enabled, path.Base(name)) }
 		isNeeded := !optionalDisk.MatchString(setting(text, "Options")) && c.assumes(isEnabled)
 		if isNeeded && slices.ContainsFunc(c.groups(), func(g Group) bool { return g.lacksDisk(source) }) {
 			warnings = append(warnings, fmt.Sprintf("%s needs the disk %s, which Luna does not create, so nodes wait for it at each boot: %s",
@@ -119,7 +119,7 @@ func (c checker) swapFiles() (warnings []string) {
 		if row[2] != "swap" || diskSource.MatchString(name) || optionalDisk.MatchString(row[3]) {
 			continue
 		}
-		exists := c.assumes(func(t tree) bool {
+		exists := c.assumes(func(t imageDir) bool {
 			_, file := t.find(name)
 			return file != nil
 		})

@@ -13,25 +13,25 @@ import (
 
 // profileFormat describes the files of a network manager that can compete with those of the installer.
 type profileFormat struct {
-	isRead   func(tree) bool
+	isRead   func(imageDir) bool
 	patterns []string
 	own      string         // pattern for the names of the files that the installer replaces
 	claims   *regexp.Regexp // the file takes an interface, or sets a route
 	passive  *regexp.Regexp // the file does nothing at boot; nil: no such setting
 }
 
-func uses(managers ...string) func(tree) bool {
-	return func(t tree) bool {
+func uses(managers ...string) func(imageDir) bool {
+	return func(t imageDir) bool {
 		return slices.ContainsFunc(NetworkManagers(string(t)), func(name string) bool { return slices.Contains(managers, name) })
 	}
 }
 
-func runsNetworkManager(t tree) bool {
+func runsNetworkManager(t imageDir) bool {
 	return t.hasCommand("NetworkManager") && (uses(netconf.NetworkManager)(t) || t.unitIs(netconf.Enabled, "NetworkManager.service"))
 }
 
 // readsIfcfg is also true for RHEL 9, for which the installer writes keyfiles.
-func readsIfcfg(t tree) bool {
+func readsIfcfg(t imageDir) bool {
 	plugins := t.glob("/", "usr/lib64/NetworkManager/*/libnm-settings-plugin-ifcfg-rh.so")
 	_, hasReadme := t.find("/etc/sysconfig/network-scripts/readme-ifcfg-rh.txt")
 	hasPlugin := hasReadme != nil || slices.ContainsFunc(plugins, func(name string) bool { return t.read(name) != "" })
@@ -60,7 +60,7 @@ var profileFormats = []profileFormat{
 		claims: regexp.MustCompile(`(?m)^\s*iface\s+([^l\s]|l[^o]|lo[^\s:])\S*\s+inet6?\s+(static|dhcp|auto)\b`),
 	},
 	{
-		isRead: func(t tree) bool { return t.hasCommand("netplan") }, patterns: []string{"/etc/netplan/*.yaml"}, own: "90-luna.yaml",
+		isRead: func(t imageDir) bool { return t.hasCommand("netplan") }, patterns: []string{"/etc/netplan/*.yaml"}, own: "90-luna.yaml",
 		claims: regexp.MustCompile(`\b(dhcp[46]["']?:\s*["']?(true|yes|on)|(addresses|interfaces|set-name)["']?:)`),
 	},
 	{
@@ -131,7 +131,7 @@ const usualCards = `(\*|(interface-name:)?(e[nt]|ib|bond)|type:(ethernet|infinib
 
 // harmfulLines are the settings with which a network manager ignores a part of the files of the installer.
 var harmfulLines = []struct {
-	isRead       func(tree) bool
+	isRead       func(imageDir) bool
 	patterns     []string
 	line, effect string
 }{
@@ -162,22 +162,22 @@ func (c checker) managerSettings() (warnings []string) {
 // isHidden reports whether a file in /etc, or a link to /dev/null, replaces a file of a package.
 func (c checker) isHidden(name string) bool {
 	rest, isOfPackage := strings.CutPrefix(name, "/usr/lib/")
-	dir, _ := c.tree.find(path.Dir("/etc/" + rest))
+	dir, _ := c.imageDir.find(path.Dir("/etc/" + rest))
 	_, err := os.Lstat(path.Join(dir, path.Base(name)))
 	return isOfPackage && err == nil
 }
 
 // resolverLink finds a resolv.conf that leads to a program that does not run. The installer replaces only a regular file.
 func (c checker) resolverLink() []string {
-	etc, _ := c.tree.find("/etc")
+	etc, _ := c.imageDir.find("/etc")
 	target, _ := os.Readlink(etc + "/resolv.conf") // "" for a regular file
 	var program string
 	switch {
 	case c.isManaged(resolvConf):
 		return nil
-	case strings.Contains(target, "/systemd/resolve/") && !c.tree.unitIs(netconf.Enabled, "systemd-resolved.service"):
+	case strings.Contains(target, "/systemd/resolve/") && !c.imageDir.unitIs(netconf.Enabled, "systemd-resolved.service"):
 		program = "systemd-resolved"
-	case strings.Contains(target, "/NetworkManager/") && !runsNetworkManager(c.tree):
+	case strings.Contains(target, "/NetworkManager/") && !runsNetworkManager(c.imageDir):
 		program = "NetworkManager"
 	default:
 		return nil

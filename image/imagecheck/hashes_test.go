@@ -7,7 +7,7 @@ import (
 
 func TestMissingHashes(t *testing.T) {
 	const old = "$2b$\x00$2a$\x00$2y$\x00$6$\x00" // libxcrypt 4.1.1
-	debian := tree("/").read("/usr/lib/x86_64-linux-gnu/libcrypt.so.1", "/usr/lib/aarch64-linux-gnu/libcrypt.so.1")
+	debian := imageDir("/").read("/usr/lib/x86_64-linux-gnu/libcrypt.so.1", "/usr/lib/aarch64-linux-gnu/libcrypt.so.1")
 	if debian == "" {
 		t.Skip("the test needs the libcrypt of Debian")
 	}
@@ -23,7 +23,7 @@ func TestMissingHashes(t *testing.T) {
 		"unknown library":  {files{path: "other"}, ""},
 		"no library":       {files{"etc/passwd": ""}, ""},
 	} {
-		if got := strings.Join(MissingHashes(test.tree.image(t).Tree), " "); got != test.want {
+		if got := strings.Join(MissingHashes(test.tree.image(t).ImageDir), " "); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/clustervision/luna/internal/plural"
 )
 
-// hostsFile finds the entries that hide a name of the cluster, such as `127.0.1.1 node001` in a tree from this node.
+// hostsFile finds the entries that hide a name of the cluster, such as `127.0.1.1 node001` in an image directory from this node.
 func (c checker) hostsFile() []string {
 	const name = "/etc/hosts"
 	if c.Resolve == nil {
@@ -47,7 +47,7 @@ func (c checker) hostsFile() []string {
 // resolver does not ask the name servers.
 func (c checker) hides(host string, address netip.Addr) bool {
 	if strings.HasPrefix(host, "localhost") || strings.HasPrefix(host, "ip6-") {
-		return false // most trees have no other names, and then need no zones
+		return false // most image directories have no other names, and then need no zones
 	}
 	known := c.Resolve(host)
 	return len(known) > 0 && !slices.Contains(known, address)

@@ -1,7 +1,7 @@
-// Package imagecheck finds the reasons why nodes would not work with the tree of an osimage. Each finding names the
-// problem, its effect on a node, and the cure for the distribution of the tree.
+// Package imagecheck finds the reasons why nodes would not work with the image directory of an osimage. Each finding names the
+// problem, its effect on a node, and the cure for the distribution of the image directory.
 //
-// The checks only read. Symbolic links are resolved inside the tree, as in a chroot.
+// The checks only read. Symbolic links are resolved inside the image directory, as in a chroot.
 package imagecheck
 
 import (
@@ -17,10 +17,10 @@ import (
 	"github.com/clustervision/luna/plan/netconf"
 )
 
-// Image is an osimage before a pack.
+// Image is an osimage before a build.
 type Image struct {
 	Name          string
-	Tree          string // directory
+	ImageDir      string // directory
 	KernelVersion string
 	Kernel        string // path of the kernel file on this machine
 	KernelOptions string
@@ -33,8 +33,8 @@ type Image struct {
 // Check returns an error if no node can boot the image. The warnings are problems that may not affect all nodes, or that
 // a postscript may solve.
 func Check(image Image) (warnings []string, err error) {
-	c := checker{Image: image, tree: tree(image.Tree)}
-	c.packages = packagesOf(c.tree)
+	c := checker{Image: image, imageDir: imageDir(image.ImageDir)}
+	c.packages = packagesOf(c.imageDir)
 	if _, err := Architecture(image); err != nil {
 		return nil, err
 	}
@@ -47,11 +47,11 @@ func Check(image Image) (warnings []string, err error) {
 	return slices.Concat(warnings, c.missingDrivers(), c.leftovers()), nil
 }
 
-// NetworkManagers returns the names of the programs that configure the network of a node with the tree.
+// NetworkManagers returns the names of the programs that configure the network of a node with the image directory.
 func NetworkManagers(dir string) (names []string) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
-		return nil // the pack reports the error
+		return nil // the build reports the error
 	}
 	defer root.Close()
 	used, _ := netconf.Managers(root.FS())
@@ -64,9 +64,9 @@ func NetworkManagers(dir string) (names []string) {
 // checker has one method for each check. A method returns the warning, or "".
 type checker struct {
 	Image
-	tree     tree
+	imageDir imageDir
 	packages packages
-	managed  *Managed // the only file that the checks of leftovers see, in place of the tree
+	managed  *Managed // the only file that the checks of leftovers see, in place of the image directory
 }
 
 // option returns the last value of a kernel option, or "".
@@ -82,11 +82,11 @@ func (c checker) initPath() string {
 
 func (c checker) initProgram() string {
 	switch program := c.initPath(); {
-	case c.tree.hasProgram(program):
+	case c.imageDir.hasProgram(program):
 		return ""
 	case c.option("init") != "":
 		return fmt.Sprintf("the image has no program %s, so nodes cannot start the system: correct the kernel option init=", program)
-	case c.tree.hasSystemd():
+	case c.imageDir.hasSystemd():
 		return fmt.Sprintf("the image has no program %s, so nodes start systemd directly, and may lack commands such as reboot: install %s in the image", program, c.packages.init)
 	default:
 		return fmt.Sprintf("the image has no program %s, so nodes cannot start the system: install %s in the image", program, c.packages.init)
@@ -94,10 +94,10 @@ func (c checker) initProgram() string {
 }
 
 func (c checker) networkDrivers() string {
-	if strings.Contains(c.tree.read(c.modulesFiles("modules.dep")...)+c.tree.read(c.modulesFiles("modules.builtin")...), "/drivers/net/") {
+	if strings.Contains(c.imageDir.read(c.modulesFiles("modules.dep")...)+c.imageDir.read(c.modulesFiles("modules.builtin")...), "/drivers/net/") {
 		return ""
 	}
-	return fmt.Sprintf("the kernel %[1]s has no network drivers, so nodes cannot reach the heads: install all modules of the kernel, and run chroot %[2]s depmod %[1]s", c.KernelVersion, c.Tree)
+	return fmt.Sprintf("the kernel %[1]s has no network drivers, so nodes cannot reach the heads: install all modules of the kernel, and run chroot %[2]s depmod %[1]s", c.KernelVersion, c.ImageDir)
 }
 
 // cards lists the drivers of common network cards in servers that need a firmware file. The file is the start of a path,
@@ -118,11 +118,11 @@ func (c checker) firmware() string {
 	if dir := c.option("firmware_class.path"); dir != "" {
 		dirs = append(dirs, dir)
 	}
-	modules := c.tree.read(c.modulesFiles("modules.dep")...)
+	modules := c.imageDir.read(c.modulesFiles("modules.dep")...)
 	var drivers, cure []string
 	for _, card := range cards {
 		if !strings.Contains(modules, "/"+card.driver+".ko") ||
-			slices.ContainsFunc(dirs, func(dir string) bool { return len(c.tree.withPrefix(dir+"/"+card.file)) > 0 }) {
+			slices.ContainsFunc(dirs, func(dir string) bool { return len(c.imageDir.withPrefix(dir+"/"+card.file)) > 0 }) {
 			continue
 		}
 		drivers = append(drivers, card.driver)
@@ -137,11 +137,11 @@ func (c checker) firmware() string {
 		strings.Join(drivers, ", "), strings.Join(cure, " "), c.packages.firmwareSource)
 }
 
-// microcode finds a tree of the RHEL family with the updates for only one vendor. Up to version 9, linux-firmware has those of AMD.
+// microcode finds an image directory of the RHEL family with the updates for only one vendor. Up to version 9, linux-firmware has those of AMD.
 func (c checker) microcode() string {
-	_, intel := c.tree.find("/usr/share/microcode_ctl")
+	_, intel := c.imageDir.find("/usr/share/microcode_ctl")
 	hasAMD := slices.ContainsFunc(kmod.FirmwareDirs(c.KernelVersion), func(dir string) bool {
-		return len(c.tree.withPrefix(filepath.Join("/lib/firmware", dir, "amd-ucode")+"/")) > 0
+		return len(c.imageDir.withPrefix(filepath.Join("/lib/firmware", dir, "amd-ucode")+"/")) > 0
 	})
 	if intel == nil || hasAMD {
 		return ""
@@ -155,9 +155,9 @@ func (c checker) modulesFiles(name string) []string {
 }
 
 func (c checker) maskedNetwork() string {
-	root, err := os.OpenRoot(c.Tree)
+	root, err := os.OpenRoot(c.ImageDir)
 	if err != nil {
-		return "" // the pack reports the error
+		return "" // the build reports the error
 	}
 	defer root.Close()
 	return netconf.MaskFault(root.FS())
@@ -165,10 +165,10 @@ func (c checker) maskedNetwork() string {
 
 // container finds the marker of Docker. The marker of Podman is in /run, which is a new file system on a node.
 func (c checker) container() string {
-	if _, info := c.tree.find("/.dockerenv"); info == nil {
+	if _, info := c.imageDir.find("/.dockerenv"); info == nil {
 		return ""
 	}
-	return "the image has /.dockerenv, so systemd will assume a container and skip the services for hardware: rm " + filepath.Join(c.Tree, ".dockerenv")
+	return "the image has /.dockerenv, so systemd will assume a container and skip the services for hardware: rm " + filepath.Join(c.ImageDir, ".dockerenv")
 }
 
 // setting returns the last value of a variable in a file with lines NAME=VALUE, or "".

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// files describes a tree. The content "-> TARGET" is a link. The other special contents are below.
+// files describes an image directory. The content "-> TARGET" is a link. The other special contents are below.
 type files map[string]string
 
 const (
@@ -44,14 +44,14 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// image writes the tree, and returns an image with the kernel version V.
+// image writes the image directory, and returns an image with the kernel version V.
 func (f files) image(t *testing.T) Image {
 	t.Helper()
 	defer syscall.Umask(syscall.Umask(0o022))
 	dir := t.TempDir()
-	image := Image{Name: "compute", Tree: dir + "/tree", KernelVersion: "V", Kernel: dir + "/tree/boot/vmlinuz-V"}
+	image := Image{Name: "compute", ImageDir: dir + "/tree", KernelVersion: "V", Kernel: dir + "/tree/boot/vmlinuz-V"}
 	for name, content := range f {
-		path := filepath.Join(image.Tree, name)
+		path := filepath.Join(image.ImageDir, name)
 		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		if target, is := strings.CutPrefix(content, "-> "); is {
 			must(t, os.Symlink(target, path))
@@ -141,7 +141,7 @@ func expect(t *testing.T, image Image, want string) {
 	t.Helper()
 	warnings, err := Check(image)
 	must(t, err)
-	got := strings.ReplaceAll(strings.Join(warnings, "\n"), image.Tree, "TREE")
+	got := strings.ReplaceAll(strings.Join(warnings, "\n"), image.ImageDir, "TREE")
 	if len(warnings) != min(len(want), 1) || !strings.Contains(got, want) {
 		t.Errorf("got the warnings %q, want %q", got, want)
 	}
@@ -246,13 +246,13 @@ func TestKeysOfAccounts(t *testing.T) {
 
 func TestModes(t *testing.T) {
 	image := rhel9.image(t)
-	must(t, os.Chmod(image.Tree, 0o700))
-	must(t, os.Chmod(image.Tree+"/etc", 0o750))
-	must(t, os.Chmod(image.Tree+"/usr", 0o555))
+	must(t, os.Chmod(image.ImageDir, 0o700))
+	must(t, os.Chmod(image.ImageDir+"/etc", 0o750))
+	must(t, os.Chmod(image.ImageDir+"/usr", 0o555))
 	expect(t, image, "users cannot enter / and /etc of the image directory, so only the logins and services of root will work: chmod 755 TREE TREE/etc")
 
 	image = rhel9.image(t)
-	must(t, os.Chmod(image.Tree+"/usr/lib/systemd/systemd", 0o644))
+	must(t, os.Chmod(image.ImageDir+"/usr/lib/systemd/systemd", 0o644))
 	expect(t, image, "no program /sbin/init")
 }
 
@@ -275,7 +275,7 @@ func TestArchitecture(t *testing.T) {
 			image := debian13.with(files{test.file: test.content}).image(t)
 			got := ""
 			if _, err := Check(image); err != nil {
-				got = strings.ReplaceAll(err.Error(), image.Tree, "TREE")
+				got = strings.ReplaceAll(err.Error(), image.ImageDir, "TREE")
 			}
 			if (got == "") != (test.want == "") || !strings.Contains(got, test.want) {
 				t.Errorf("got the error %q, want %q", got, test.want)
@@ -291,9 +291,9 @@ func TestArchitecture(t *testing.T) {
 
 func TestManyIDs(t *testing.T) {
 	image := debian13.image(t)
-	shell(t, image.Tree, "seq -f 'g%g:x:7:' 2000 >etc/group")
+	shell(t, image.ImageDir, "seq -f 'g%g:x:7:' 2000 >etc/group")
 	expect(t, image, "")
-	shell(t, image.Tree, "echo late:x:8: >>etc/group")
+	shell(t, image.ImageDir, "echo late:x:8: >>etc/group")
 	expect(t, image, "only the first 2000 entries of /etc/group")
 }
 

@@ -21,22 +21,22 @@ func shell(t *testing.T, dir, script string) {
 	}
 }
 
-// checkFault verifies that an import names the fault that a script causes once, with and without a pack.
+// checkFault verifies that an import names the fault that a script causes once, with and without a build.
 func checkFault(t *testing.T, script, want string) {
 	t.Helper()
 	image := complete.image(t)
-	shell(t, image.Tree, script)
-	for _, noPack := range []bool{true, false} {
-		warnings, err := Imported(image.Tree, true, noPack)
+	shell(t, image.ImageDir, script)
+	for _, noBuild := range []bool{true, false} {
+		warnings, err := Imported(image.ImageDir, true, noBuild)
 		must(t, err)
-		if !noPack {
+		if !noBuild {
 			more, err := Check(image)
 			must(t, err)
 			warnings = append(warnings, more...)
 		}
-		got := strings.ReplaceAll(strings.Join(warnings, "\n"), image.Tree, "TREE")
+		got := strings.ReplaceAll(strings.Join(warnings, "\n"), image.ImageDir, "TREE")
 		if len(warnings) != min(len(want), 1) || !strings.Contains(got, want) {
-			t.Errorf("%s (no pack: %t): got %q, want %q", script, noPack, got, want)
+			t.Errorf("%s (no pack: %t): got %q, want %q", script, noBuild, got, want)
 		}
 	}
 }
@@ -78,12 +78,12 @@ func TestNested(t *testing.T) {
 		for name, content := range complete {
 			nested[above+"/"+name] = content
 		}
-		warnings, err := Imported(nested.image(t).Tree, false, true)
+		warnings, err := Imported(nested.image(t).ImageDir, false, true)
 		if want := "below the directory '" + above + "'"; !strings.Contains(fmt.Sprint(err), want) || !strings.Contains(fmt.Sprint(warnings), want) {
 			t.Errorf("got %v and the warnings %q, want %s", err, warnings, want)
 		}
 	}
-	if got := Nested(complete.with(files{"srv/chroot/bin/sh": "sh"}).image(t).Tree); got != "" {
+	if got := Nested(complete.with(files{"srv/chroot/bin/sh": "sh"}).image(t).ImageDir); got != "" {
 		t.Errorf("a system with a chroot is below %s", got)
 	}
 }
@@ -94,7 +94,7 @@ func TestOtherFormat(t *testing.T) {
 		"cpio -i": "070701", "unsquashfs": "hsqs", "SIF": "#!/usr/bin/env run-singularity\n\x00SIF_MAGIC", "qcow2": "QFI\xfb", "unzip": "PK\x03\x04",
 		"raw disk": disk, "ISO": disk + zeros(32769-512) + "CD001", "ext4": zeros(1080) + "\x53\xef", "<nil>": "070701" + zeros(251) + "ustar",
 	} {
-		dir := files{"image": content}.image(t).Tree
+		dir := files{"image": content}.image(t).ImageDir
 		for _, program := range []string{"cat", "gzip", "xz", "zstd"} {
 			shell(t, dir, program+" <image >source")
 			text := fmt.Sprint(OtherFormat(dir + "/source"))
@@ -106,7 +106,7 @@ func TestOtherFormat(t *testing.T) {
 			}
 		}
 	}
-	dir := files{"fifo": fifo, "empty": "", "damaged": "\x1f\x8b"}.image(t).Tree
+	dir := files{"fifo": fifo, "empty": "", "damaged": "\x1f\x8b"}.image(t).ImageDir
 	for _, file := range []string{"", dir, dir + "/fifo", dir + "/empty", dir + "/damaged"} {
 		must(t, OtherFormat(file))
 	}

@@ -10,15 +10,15 @@ import (
 	"github.com/clustervision/luna/plan/netconf"
 )
 
-// Group is what a group of the osimage does with the tree. The zero value is a diskless group without further settings.
+// Group is what a group of the osimage does with the image directory. The zero value is a diskless group without further settings.
 type Group struct {
 	Root    string   // see plan.RootTmpfs
-	Mounts  []string // of the declared disks
+	Mounts  []string // of the disk layout
 	Scripts string   // the text of all scripts
 	Files   []string // the paths of the managed files
 }
 
-// leftovers finds the files that would defeat the settings of a node. They usually come from the machine on which the tree
+// leftovers finds the files that would defeat the settings of a node. They usually come from the machine on which the image directory
 // was made. The installer itself replaces the host name, the machine-id, the SSH host keys, the storage names and the time servers.
 func (c checker) leftovers() []string {
 	var warnings []string
@@ -28,7 +28,7 @@ func (c checker) leftovers() []string {
 	return slices.Concat(warnings, c.resolverLink(), c.cloudInit())
 }
 
-// fileRules judge the texts of files, in a tree and in managed files. The last two fields matter only for managed files.
+// fileRules judge the texts of files, in an image directory and in managed files. The last two fields matter only for managed files.
 var fileRules = []struct {
 	find           func(checker) []string
 	fitsOneMachine bool // the finding can be right for a single node
@@ -52,7 +52,7 @@ func (c checker) groups() []Group {
 	return c.Groups
 }
 
-// isManaged reports whether a managed file replaces a file of the tree in all groups.
+// isManaged reports whether a managed file replaces a file of the image directory in all groups.
 func (c checker) isManaged(name string) bool {
 	return !slices.ContainsFunc(c.groups(), func(g Group) bool { return !slices.Contains(g.Files, name) })
 }
@@ -68,7 +68,7 @@ func (c checker) settingsIn(name string) string {
 }
 
 // files returns the regular files that match a pattern with wildcards in its last element.
-func (t tree) files(pattern string) []string {
+func (t imageDir) files(pattern string) []string {
 	dir, _ := path.Split(pattern)
 	return slices.DeleteFunc(t.withPrefix(dir), func(name string) bool {
 		matches, _ := path.Match(pattern, name) // a wrong pattern matches nothing
@@ -81,17 +81,17 @@ func (c checker) onHead(name string) string {
 	if c.managed != nil {
 		return "the file with `luna file edit " + c.managed.Name + "`"
 	}
-	return filepath.Join(c.Tree, name)
+	return filepath.Join(c.ImageDir, name)
 }
 
-// cloudInit cannot know whether a node offers a data source. Installers and cloud images often configure one in the tree.
+// cloudInit cannot know whether a node offers a data source. Installers and cloud images often configure one in the image directory.
 func (c checker) cloudInit() []string {
 	const marker = "/etc/cloud/cloud-init.disabled"
-	_, disabled := c.tree.find(marker)
+	_, disabled := c.imageDir.find(marker)
 	hasMarker := disabled != nil || c.isManaged(marker)
-	isMasked := c.tree.unitIs(netconf.Masked, "cloud-init-local.service")
+	isMasked := c.imageDir.unitIs(netconf.Masked, "cloud-init-local.service")
 	isOff := hasMarker || isMasked || c.option("cloud-init") == "disabled"
-	if isOff || !c.tree.hasCommand("cloud-init") {
+	if isOff || !c.imageDir.hasCommand("cloud-init") {
 		return nil
 	}
 	return []string{"the image has cloud-init, which replaces the network settings, the host name and the SSH host keys of a node when it finds a data source: touch " + c.onHead(marker)}

@@ -19,7 +19,7 @@ type Managed struct {
 	wasRead bool
 }
 
-// CheckManaged applies the rules for the leftovers in a tree to a managed file. It ignores the tree of the image.
+// CheckManaged applies the rules for the leftovers in an image directory to a managed file. It ignores the image directory.
 func CheckManaged(image Image, file Managed) (problems, advice []string) {
 	c := checkerOf(image, &file)
 	for _, r := range fileRules {
@@ -44,14 +44,14 @@ func Examines(name string) bool {
 }
 
 func checkerOf(image Image, file *Managed) checker {
-	const empty = tree(os.DevNull)
-	return checker{Image: image, tree: empty, managed: file}
+	const empty = imageDir(os.DevNull)
+	return checker{Image: image, imageDir: empty, managed: file}
 }
 
 func (c checker) read(name string) string {
 	switch {
 	case c.managed == nil:
-		return c.tree.read(name)
+		return c.imageDir.read(name)
 	case name != c.managed.Path:
 		return ""
 	}
@@ -63,7 +63,7 @@ func (c checker) read(name string) string {
 func (c checker) files(patterns ...string) (names []string) {
 	for _, pattern := range patterns {
 		if c.managed == nil {
-			names = append(names, c.tree.files(pattern)...)
+			names = append(names, c.imageDir.files(pattern)...)
 		} else if matches, _ := path.Match(pattern, c.managed.Path); matches { // a wrong pattern matches nothing
 			return []string{c.managed.Path}
 		}
@@ -71,8 +71,10 @@ func (c checker) files(patterns ...string) (names []string) {
 	return names
 }
 
-// assumes reports whether the tree has a property. A managed file is presumably there for a program that reads it.
-func (c checker) assumes(property func(tree) bool) bool { return c.managed != nil || property(c.tree) }
+// assumes reports whether the image directory has a property. A managed file is presumably there for a program that reads it.
+func (c checker) assumes(property func(imageDir) bool) bool {
+	return c.managed != nil || property(c.imageDir)
+}
 
 // quote returns a part of a file for a finding.
 func (c checker) quote(part string) string {
@@ -96,7 +98,7 @@ func (c checker) sharedIdentity() []string {
 
 func (c checker) sharedHostKeys() []string { return c.shared("/etc/ssh/ssh_host_*_key") }
 
-// shared finds a managed file in place of one that the installer writes for each node. In a tree, such a file is harmless.
+// shared finds a managed file in place of one that the installer writes for each node. In an image directory, such a file is harmless.
 func (c checker) shared(patterns ...string) (warnings []string) {
 	if c.managed == nil {
 		return nil

@@ -15,7 +15,7 @@ func Nested(dir string) string {
 	queue := []string{""}
 	for i := 0; i < min(len(queue), maxSearched); i++ {
 		at := filepath.Join(dir, queue[i])
-		if tree(at).isSystem() {
+		if imageDir(at).isSystem() {
 			return queue[i]
 		}
 		entries, _ := os.ReadDir(at)
@@ -28,6 +28,6 @@ func Nested(dir string) string {
 	return ""
 }
 
-func (t tree) isSystem() bool {
+func (t imageDir) isSystem() bool {
 	return t.hasProgram("/bin/sh", "/usr/bin/sh") || t.hasSystemd() || t.read("/etc/os-release", "/etc/passwd") != ""
 }

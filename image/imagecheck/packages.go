@@ -22,9 +22,9 @@ func (p packages) firmware(driver string) string {
 	return cmp.Or(p.driverFirmware[driver], p.allFirmware)
 }
 
-// packagesOf returns the names for the distribution of a tree. An unknown distribution gets the names of the RHEL
+// packagesOf returns the names for the distribution of an image directory. An unknown distribution gets the names of the RHEL
 // family, which are the names of the upstream projects.
-func packagesOf(t tree) packages {
+func packagesOf(t imageDir) packages {
 	release := t.read("/etc/os-release", "/usr/lib/os-release")
 	p := packages{init: "systemd", kernel: "kernel", allFirmware: "linux-firmware", selinux: "selinux-policy-targeted policycoreutils", selinuxOptions: "security=selinux"}
 	p.shim = "shim-{efi}"

@@ -18,8 +18,8 @@ func (c checker) permissionChecks() []func() string {
 // systemPaths belong to root in every distribution.
 var systemPaths = []string{"/", "/etc", "/etc/passwd", "/usr", "/usr/bin", "/usr/lib", "/var", "/root", "/bin/sh", "/bin/mount", "/usr/bin/sudo"}
 
-// filter returns the existing files that match: their names in the tree, and their paths on this machine.
-func (t tree) filter(all []string, matches func(fs.FileInfo) bool) (names, paths []string) {
+// filter returns the existing files that match: their names in the image directory, and their paths on this machine.
+func (t imageDir) filter(all []string, matches func(fs.FileInfo) bool) (names, paths []string) {
 	for _, name := range all {
 		if path, info := t.find(name); info != nil && matches(info) {
 			names = append(names, name)
@@ -32,7 +32,7 @@ func (t tree) filter(all []string, matches func(fs.FileInfo) bool) (names, paths
 // owners accepts the user of this process, which is root except in tests.
 func (c checker) owners() string {
 	var owner uint32
-	names, paths := c.tree.filter(systemPaths, func(info fs.FileInfo) bool {
+	names, paths := c.imageDir.filter(systemPaths, func(info fs.FileInfo) bool {
 		stat, ok := info.Sys().(*syscall.Stat_t)
 		if !ok || stat.Uid == 0 || int(stat.Uid) == os.Geteuid() {
 			return false
@@ -52,7 +52,7 @@ func (c checker) owners() string {
 }
 
 func (c checker) directories() string {
-	names, paths := c.tree.filter([]string{"/", "/etc", "/usr"}, func(info fs.FileInfo) bool { return info.Mode()&0o001 == 0 })
+	names, paths := c.imageDir.filter([]string{"/", "/etc", "/usr"}, func(info fs.FileInfo) bool { return info.Mode()&0o001 == 0 })
 	if names == nil {
 		return ""
 	}
@@ -61,7 +61,7 @@ func (c checker) directories() string {
 }
 
 func (c checker) writable() string {
-	names, paths := c.tree.filter(systemPaths, func(info fs.FileInfo) bool { return info.Mode()&0o002 != 0 })
+	names, paths := c.imageDir.filter(systemPaths, func(info fs.FileInfo) bool { return info.Mode()&0o002 != 0 })
 	if names == nil {
 		return ""
 	}
@@ -71,7 +71,7 @@ func (c checker) writable() string {
 
 func (c checker) temporary() string {
 	const shared = fs.ModeSticky | 0o003
-	names, paths := c.tree.filter([]string{"/tmp", "/var/tmp"}, func(info fs.FileInfo) bool { return info.Mode()&shared != shared })
+	names, paths := c.imageDir.filter([]string{"/tmp", "/var/tmp"}, func(info fs.FileInfo) bool { return info.Mode()&shared != shared })
 	if names == nil {
 		return ""
 	}
@@ -83,7 +83,7 @@ func (c checker) temporary() string {
 func (c checker) setuid() string {
 	var plain []string
 	for _, name := range []string{"/bin/su", "/bin/mount", "/usr/bin/passwd", "/usr/bin/sudo"} {
-		switch _, info := c.tree.find(name); {
+		switch _, info := c.imageDir.find(name); {
 		case info == nil || info.Name() == "busybox":
 		case info.Mode()&fs.ModeSetuid != 0:
 			return ""
@@ -100,8 +100,8 @@ func (c checker) setuid() string {
 
 // nologin ignores /run/nologin, because /run is a new file system on a node.
 func (c checker) nologin() string {
-	if path, info := c.tree.find("/etc/nologin"); info == nil || strings.HasSuffix(path, "/run/nologin") {
+	if path, info := c.imageDir.find("/etc/nologin"); info == nil || strings.HasSuffix(path, "/run/nologin") {
 		return ""
 	}
-	return "the image has /etc/nologin, so only root can log in: rm " + filepath.Join(c.Tree, "etc/nologin")
+	return "the image has /etc/nologin, so only root can log in: rm " + filepath.Join(c.ImageDir, "etc/nologin")
 }

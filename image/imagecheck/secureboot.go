@@ -12,7 +12,7 @@ import (
 // maxProgram is the number of bytes that are read from a boot loader or a kernel.
 const maxProgram = 256 << 20
 
-// Signed describes the signed programs of a tree. The loaders are paths on this machine, or "".
+// Signed describes the signed programs of an image directory. The loaders are paths on this machine, or "".
 type Signed struct {
 	Arch                   string // x64 or aa64
 	Shim, GRUB, MokManager string
@@ -53,9 +53,9 @@ var (
 	}
 )
 
-// FindSigned finds the shim and the signed GRUB of a tree. kernel is the path on this machine of the kernel as nodes load it.
+// FindSigned finds the shim and the signed GRUB of an image directory. kernel is the path on this machine of the kernel as nodes load it.
 func FindSigned(dir, kernel string) Signed {
-	t := tree(dir)
+	t := imageDir(dir)
 	content := readStart(kernel, maxProgram)
 	arch := efiX64
 	if ArchitectureOf(kernel) == efiAA64.debian {
@@ -111,10 +111,10 @@ var moduleKeys = []string{"/var/lib/dkms/mok.key", "/root/mok.priv", "/var/lib/s
 // signingKeys finds the private keys that a version would carry to the nodes. The remedy leaves an empty file, because DKMS
 // replaces a missing key and its certificate.
 func (c checker) signingKeys() string {
-	configured := strings.NewReplacer("$kernelver", c.KernelVersion, "${kernelver}", c.KernelVersion).Replace(c.tree.dkmsSetting("mok_signing_key"))
+	configured := strings.NewReplacer("$kernelver", c.KernelVersion, "${kernelver}", c.KernelVersion).Replace(c.imageDir.dkmsSetting("mok_signing_key"))
 	var keys []string
 	for _, name := range append(c.files(moduleKeys...), configured) {
-		file, _ := c.tree.find(name)
+		file, _ := c.imageDir.find(name)
 		if hasContent := len(readStart(file, 1)) > 0; hasContent && !slices.Contains(keys, file) {
 			keys = append(keys, file)
 		}
@@ -127,7 +127,7 @@ func (c checker) signingKeys() string {
 }
 
 // glob returns the paths below dir for a pattern in which * stands for a whole name. The paths may not exist.
-func (t tree) glob(dir, pattern string) (names []string) {
+func (t imageDir) glob(dir, pattern string) (names []string) {
 	before, after, ok := strings.Cut(pattern, "*/")
 	dir = path.Join(dir, before)
 	if !ok {

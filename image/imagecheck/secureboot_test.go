@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func pack(values ...any) string {
+func build(values ...any) string {
 	var b bytes.Buffer
 	for _, v := range values {
 		if text, ok := v.(string); ok {
@@ -31,33 +31,33 @@ func efiFile(machine uint16, isSigned bool, sections ...string) string {
 		header.DataDirectory[pe.IMAGE_DIRECTORY_ENTRY_SECURITY].Size = 1
 	}
 	const longName = ".sbatlevel"
-	names := pack(uint32(4+len(longName)+1), longName+"\x00")
+	names := build(uint32(4+len(longName)+1), longName+"\x00")
 	start := 0x80 + 4 + binary.Size(pe.FileHeader{}) + binary.Size(header) + len(sections)/2*binary.Size(pe.SectionHeader32{})
 	table, body := "", names
 	for i := 0; i < len(sections); i += 2 {
 		s := pe.SectionHeader32{SizeOfRawData: uint32(len(sections[i+1])), PointerToRawData: uint32(start + len(body))}
 		copy(s.Name[:], strings.Replace(sections[i], longName, "/4", 1))
-		table, body = table+pack(s), body+sections[i+1]
+		table, body = table+build(s), body+sections[i+1]
 	}
-	return pack("MZ", zeros(0x3a), uint32(0x80), zeros(0x40), "PE\x00\x00",
+	return build("MZ", zeros(0x3a), uint32(0x80), zeros(0x40), "PE\x00\x00",
 		pe.FileHeader{Machine: machine, NumberOfSections: uint16(len(sections) / 2), PointerToSymbolTable: uint32(start), SizeOfOptionalHeader: uint16(binary.Size(header))},
 		header, table, body)
 }
 
 func shimFile(machine uint16) string {
 	const automatic = "sbat,1,2025021800\nshim,4\ngrub,5\n\x00"
-	return efiFile(machine, true, ".sbatlevel", pack(uint32(0), uint32(8), uint32(8+len(automatic)), automatic, "sbat,1,2030010100\ngrub,9\n\x00"))
+	return efiFile(machine, true, ".sbatlevel", build(uint32(0), uint32(8), uint32(8+len(automatic)), automatic, "sbat,1,2030010100\ngrub,9\n\x00"))
 }
 
 func grubFile(machine uint16, generation string, modules ...string) string {
-	mods := pack("mimg", uint32(0), uint64(24), uint64(0))
+	mods := build("mimg", uint32(0), uint64(24), uint64(0))
 	for _, name := range modules {
 		const names = "\x00.modname\x00"
 		const start = 64 + 3*64
-		module := pack(elf.ELFMAG+"\x02\x01\x01"+zeros(9), uint16(elf.ET_REL), uint16(0), uint32(1), zeros(16), uint64(64), zeros(10), [3]uint16{64, 3, 2},
+		module := build(elf.ELFMAG+"\x02\x01\x01"+zeros(9), uint16(elf.ET_REL), uint16(0), uint32(1), zeros(16), uint64(64), zeros(10), [3]uint16{64, 3, 2},
 			elf.Section64{}, elf.Section64{Name: 1, Type: uint32(elf.SHT_PROGBITS), Off: start + uint64(len(names)), Size: uint64(len(name) + 1)},
 			elf.Section64{Type: uint32(elf.SHT_STRTAB), Off: start, Size: uint64(len(names))}, names, name+"\x00")
-		mods += pack(uint32(0), uint32(8+len(module)), module)
+		mods += build(uint32(0), uint32(8+len(module)), module)
 	}
 	return efiFile(machine, true, "mods", mods, ".sbat", "sbat,1,SBAT Version\ngrub,"+generation+",Free Software Foundation\n\x00")
 }
@@ -114,9 +114,9 @@ func TestFindSigned(t *testing.T) {
 		},
 	} {
 		image := test.tree.image(t)
-		got := FindSigned(image.Tree, image.Kernel)
+		got := FindSigned(image.ImageDir, image.Kernel)
 		for _, path := range []*string{&got.Shim, &got.GRUB, &got.MokManager} {
-			*path = strings.TrimPrefix(*path, image.Tree)
+			*path = strings.TrimPrefix(*path, image.ImageDir)
 		}
 		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)

@@ -16,11 +16,11 @@ func (c checker) selinuxMode() string {
 	if c.option("selinux") == "0" {
 		return "disabled"
 	}
-	return strings.ToLower(setting(c.tree.read(selinuxConfig), "SELINUX"))
+	return strings.ToLower(setting(c.imageDir.read(selinuxConfig), "SELINUX"))
 }
 
 func (c checker) selinuxPolicy() string {
-	return cmp.Or(setting(c.tree.read(selinuxConfig), "SELINUXTYPE"), "targeted")
+	return cmp.Or(setting(c.imageDir.read(selinuxConfig), "SELINUXTYPE"), "targeted")
 }
 
 func (c checker) selinuxFiles() string {
@@ -30,11 +30,11 @@ func (c checker) selinuxFiles() string {
 	}
 	var missing []string
 	policy := "/etc/selinux/" + c.selinuxPolicy() + "/policy/policy."
-	if c.tree.withPrefix(policy) == nil {
+	if c.imageDir.withPrefix(policy) == nil {
 		missing = append(missing, policy+"*")
 	}
 	for _, command := range []string{"load_policy", "setfiles"} {
-		if !c.tree.hasCommand(command) {
+		if !c.imageDir.hasCommand(command) {
 			missing = append(missing, command)
 		}
 	}
@@ -46,7 +46,7 @@ func (c checker) selinuxFiles() string {
 }
 
 func (c checker) selinuxKernel() string {
-	config := c.tree.read(append(c.modulesFiles("config"), "/boot/config-"+c.KernelVersion)...)
+	config := c.imageDir.read(append(c.modulesFiles("config"), "/boot/config-"+c.KernelVersion)...)
 	if c.selinuxMode() != "enforcing" || config == "" || c.securityModule(config) == "selinux" {
 		return ""
 	}
@@ -62,12 +62,12 @@ func (c checker) selinuxKernel() string {
 
 // selinuxOverlay finds the policy that forbids libraries on an overlay. Policies are binary, so only the name of a module shows the cure.
 func (c checker) selinuxOverlay() string {
-	release := c.tree.read("/etc/os-release", "/usr/lib/os-release")
+	release := c.imageDir.read("/etc/os-release", "/usr/lib/os-release")
 	isDebian12 := setting(release, "ID") == "debian" && setting(release, "VERSION_ID") == "12"
 	isEnforced := c.selinuxMode() == "enforcing" && c.option("enforcing") != "0"
 	isCompressed := slices.ContainsFunc(c.Groups, func(g Group) bool { return g.Root == plan.RootCompressed })
 	needsRule := isDebian12 && isEnforced && isCompressed
-	_, module := c.tree.find("/var/lib/selinux/" + c.selinuxPolicy() + "/active/modules/400/overlay-root")
+	_, module := c.imageDir.find("/var/lib/selinux/" + c.selinuxPolicy() + "/active/modules/400/overlay-root")
 	if !needsRule || module != nil {
 		return ""
 	}

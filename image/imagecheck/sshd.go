@@ -42,7 +42,7 @@ func (c checker) includedFiles(patterns []string) (names []string) {
 		if !path.IsAbs(pattern) {
 			pattern = "/etc/ssh/" + pattern
 		}
-		names = append(names, c.tree.files(pattern)...)
+		names = append(names, c.imageDir.files(pattern)...)
 	}
 	return names
 }
@@ -126,10 +126,10 @@ func (c checker) sshSettings() (warnings []string) {
 	return warnings
 }
 
-// groupRule needs the groups of root in the tree.
+// groupRule needs the groups of root in the image directory.
 func (c checker) groupRule() sshdRule {
 	groups := `root|.*[*?].*`
-	for line := range strings.Lines(c.tree.read("/etc/group")) {
+	for line := range strings.Lines(c.imageDir.read("/etc/group")) {
 		fields := strings.Split(strings.TrimSpace(line), ":")
 		if len(fields) == 4 && slices.Contains(strings.Split(fields[3], ","), "root") {
 			groups += "|" + regexp.QuoteMeta(strings.ToValidUTF8(fields[0], ""))

@@ -18,7 +18,7 @@ var moduleFile = regexp.MustCompile(`\.ko(\.gz|\.xz|\.zst)?$`)
 
 // missingDrivers finds the drivers that a kernel update has left behind, and names each of them once.
 func (c checker) missingDrivers() (warnings []string) {
-	byKernel := c.tree.vendorModulesByKernel()
+	byKernel := c.imageDir.vendorModulesByKernel()
 	present := append(c.addedModules(), byKernel[c.KernelVersion]...)
 	drivers, theirModules := c.missingInDKMS(present)
 	if len(drivers) > 0 {
@@ -33,8 +33,8 @@ func (c checker) missingDrivers() (warnings []string) {
 // deletes the modules together with a kernel. A module that is present counts also if it comes from weak-updates or from a package.
 func (c checker) missingInDKMS(present []string) (drivers, theirModules []string) {
 	isPresent := func(module string) bool { return slices.Contains(present, module) }
-	for _, dir := range c.tree.glob(cmp.Or(c.tree.dkmsSetting("dkms_tree"), "/var/lib/dkms"), "*/") {
-		hasSource := c.tree.read(c.tree.glob(dir, "*/source/dkms.conf")...) != ""
+	for _, dir := range c.imageDir.glob(cmp.Or(c.imageDir.dkmsSetting("dkms_tree"), "/var/lib/dkms"), "*/") {
+		hasSource := c.imageDir.read(c.imageDir.glob(dir, "*/source/dkms.conf")...) != ""
 		modules, isInstalled := c.installedByDKMS(dir)
 		modules = append(modules, kmod.Name(dir))
 		if hasSource && !isInstalled && !slices.ContainsFunc(modules, isPresent) {
@@ -50,10 +50,10 @@ var dkmsLink = regexp.MustCompile(`^kernel-(.+)-[^-]+$`)
 
 // installedByDKMS returns the modules of a driver in all kernels, and whether the selected kernel is among these.
 func (c checker) installedByDKMS(dir string) (modules []string, isInstalled bool) {
-	for _, name := range c.tree.glob(dir, "*/") {
+	for _, name := range c.imageDir.glob(dir, "*/") {
 		link := dkmsLink.FindStringSubmatch(path.Base(name))
-		if _, target := c.tree.find(name); link != nil && target != nil {
-			modules = append(modules, c.tree.modulesAt(name+"/module", map[string]bool{})...)
+		if _, target := c.imageDir.find(name); link != nil && target != nil {
+			modules = append(modules, c.imageDir.modulesAt(name+"/module", map[string]bool{})...)
 			isInstalled = isInstalled || link[1] == c.KernelVersion
 		}
 	}
@@ -61,7 +61,7 @@ func (c checker) installedByDKMS(dir string) (modules []string, isInstalled bool
 }
 
 // dkmsSetting returns a variable of DKMS's configuration, or "".
-func (t tree) dkmsSetting(name string) (value string) {
+func (t imageDir) dkmsSetting(name string) (value string) {
 	for _, file := range append([]string{"/etc/dkms/framework.conf"}, t.files("/etc/dkms/framework.conf.d/*.conf")...) {
 		value = cmp.Or(setting(t.read(file), name), value)
 	}
@@ -92,12 +92,12 @@ func (c checker) vendorModules(byKernel map[string][]string, ignored []string) [
 
 // addedModules returns the modules of the selected kernel that its own build has not made, in any directory.
 func (c checker) addedModules() []string {
-	own := strings.Fields(c.tree.read(c.modulesFiles("modules.order")...))
+	own := strings.Fields(c.imageDir.read(c.modulesFiles("modules.order")...))
 	if len(own) == 0 {
 		return nil
 	}
 	added := map[string]bool{}
-	for line := range strings.Lines(c.tree.read(c.modulesFiles("modules.dep")...)) {
+	for line := range strings.Lines(c.imageDir.read(c.modulesFiles("modules.dep")...)) {
 		file, _, _ := strings.Cut(line, ":")
 		added[kmod.Name(file)] = true
 	}
@@ -108,7 +108,7 @@ func (c checker) addedModules() []string {
 }
 
 // vendorModulesByKernel returns the names of the modules in the directories for vendors. A name can repeat.
-func (t tree) vendorModulesByKernel() map[string][]string {
+func (t imageDir) vendorModulesByKernel() map[string][]string {
 	all := map[string][]string{}
 	for _, pattern := range []string{"lib/modules/*/", "usr/lib/modules/*/"} {
 		for _, kernel := range t.glob("/", pattern) {
@@ -122,7 +122,7 @@ func (t tree) vendorModulesByKernel() map[string][]string {
 }
 
 // modulesAt returns the names of the modules at or below a path. It follows links, and reads each directory once.
-func (t tree) modulesAt(name string, seen map[string]bool) (modules []string) {
+func (t imageDir) modulesAt(name string, seen map[string]bool) (modules []string) {
 	file, info := t.find(name)
 	switch {
 	case info == nil || seen[file]:

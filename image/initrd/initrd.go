@@ -30,7 +30,7 @@ var dracutFiles embed.FS
 var defaultDrivers string
 
 const (
-	moduleDir = "usr/lib/dracut/modules.d/95luna" // the dracut module, in the tree
+	moduleDir = "usr/lib/dracut/modules.d/95luna" // the dracut module, in the image directory
 	buildDir  = ".luna"                           // the results of the build, in the overlay
 	upperDir  = "upper"                           // of the overlay, in the work directory
 	// workPrefix is the prefix of temporary directories.
@@ -46,12 +46,12 @@ var (
 
 // InitrdSpec describes an initrd for [BuildInitrd].
 type InitrdSpec struct {
-	Tree          string // the tree of the image, which is not changed
+	ImageDir      string // the image directory, which is not changed
 	KernelVersion string // a version returned by [Kernels]
 	// CA has PEM certificates that luna-install trusts, in addition to the authorities in the image.
 	CA  string
-	Out string // the file to create or replace, outside of the tree
-	// WorkDir is a directory for some hundred megabytes of temporary files, outside of the tree. Default: [os.TempDir].
+	Out string // the file to create or replace, outside of the image directory
+	// WorkDir is a directory for some hundred megabytes of temporary files, outside of the image directory. Default: [os.TempDir].
 	WorkDir string
 	// AddModules and OmitModules are dracut modules.
 	AddModules, OmitModules []string
@@ -60,11 +60,11 @@ type InitrdSpec struct {
 	// AddDrivers are kernel modules as dracut accepts them: names, aliases, or directories such as "=drivers/net".
 	// OmitDrivers are regular expressions.
 	AddDrivers, OmitDrivers []string
-	// Warn, if not nil, is called for modules and drivers that are missing in the tree. The initrd is built without them.
+	// Warn, if not nil, is called for modules and drivers that are missing in the image directory. The initrd is built without them.
 	Warn func(string)
 	// Log, if not nil, receives the output of dracut.
 	Log io.Writer
-	// Inputs, if not nil, records what the build reads from the tree, except for [ReadsZstd].
+	// Inputs, if not nil, records what the build reads from the image directory, except for [ReadsZstd].
 	Inputs *inputs.Recorder
 }
 
@@ -76,8 +76,8 @@ func (spec InitrdSpec) observer() sandbox.Observer {
 	return spec.Inputs
 }
 
-// BuildInitrd builds an initrd with the dracut of the tree. Started with root=luna, the initrd runs the luna-install that a head has appended. The same
-// specification results in the same bytes. The programs of the tree run isolated from this machine. The tree's
+// BuildInitrd builds an initrd with the dracut of the image directory. Started with root=luna, the initrd runs the luna-install that a head has appended. The same
+// specification results in the same bytes. The programs of the image directory run isolated from this machine. The image directory's
 // configuration of dracut has no effect, because it is for the initrd of the image's own system.
 //
 // BuildInitrd needs root privileges and overlayfs. The main function of the program must call [sandbox.ChrootChild] first.
@@ -86,7 +86,7 @@ func BuildInitrd(ctx context.Context, spec InitrdSpec) error {
 		spec.Warn = func(string) {}
 	}
 	if err := spec.build(ctx); err != nil {
-		return fmt.Errorf("build the initrd of '%s': %w", spec.Tree, err)
+		return fmt.Errorf("build the initrd of '%s': %w", spec.ImageDir, err)
 	}
 	if spec.Inputs != nil && len(spec.AddModules) == 0 { // another module may search in any way
 		spec.Inputs.Narrow()
@@ -99,15 +99,15 @@ func (spec InitrdSpec) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	dracut, compress, err := findTools(spec.Tree, kernel)
+	dracut, compress, err := findTools(spec.ImageDir, kernel)
 	if err != nil {
 		return err
 	}
-	drivers, err := kmod.Open(kmod.Tree{Dir: spec.Tree, Observer: spec.observer()}, kernel.Version)
+	drivers, err := kmod.Open(kmod.ImageDir{Dir: spec.ImageDir, Observer: spec.observer()}, kernel.Version)
 	if err != nil {
 		return err
 	}
-	missing, err := missingModules(spec.Tree, spec.AddModules)
+	missing, err := missingModules(spec.ImageDir, spec.AddModules)
 	if err != nil {
 		return err
 	}
@@ -132,9 +132,9 @@ func (spec InitrdSpec) build(ctx context.Context) error {
 	}
 }
 
-// missingModules returns the dracut modules that the tree does not have.
-func missingModules(tree string, modules []string) ([]string, error) {
-	dir, err := securejoin.SecureJoin(tree, filepath.Dir(moduleDir))
+// missingModules returns the dracut modules that the image directory does not have.
+func missingModules(imageDir string, modules []string) ([]string, error) {
+	dir, err := securejoin.SecureJoin(imageDir, filepath.Dir(moduleDir))
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +166,7 @@ func (spec InitrdSpec) runDracut(ctx context.Context, drivers *kmod.Kernel, drac
 	if spec.Log != nil {
 		log = io.MultiWriter(&output, spec.Log)
 	}
-	environment := isolated(spec.Tree, work)
+	environment := isolated(spec.ImageDir, work)
 	environment.Observer = spec.observer() // dracut also looks up all that findTools and missingModules have seen
 	err = environment.Run(ctx, log, spec.command(dracut, compress)...)
 	text := output.String()
@@ -197,9 +197,9 @@ func (spec InitrdSpec) runDracut(ctx context.Context, drivers *kmod.Kernel, drac
 // isolated returns the environment for dracut and its tools. The directories with dracut's configuration are empty,
 // because the options of dracut replace only the first directory. An initrd has no extended attributes, and the isolated
 // cp fails for some of them.
-func isolated(tree, work string) sandbox.Isolated {
+func isolated(imageDir, work string) sandbox.Isolated {
 	return sandbox.Isolated{
-		Tree: tree, Work: work,
+		ImageDir: imageDir, Work: work,
 		Empty: []string{"etc/dracut.conf.d", "usr/lib/dracut/dracut.conf.d"},
 		Env:   []string{fmt.Sprintf("SOURCE_DATE_EPOCH=%d", epoch.Unix()), "DRACUT_NO_XATTR=1"},
 	}
@@ -207,7 +207,7 @@ func isolated(tree, work string) sandbox.Isolated {
 
 // kernel returns the kernel with spec.KernelVersion.
 func (spec InitrdSpec) kernel() (Kernel, error) {
-	kernels, err := Kernels(spec.Tree)
+	kernels, err := Kernels(spec.ImageDir)
 	if err != nil {
 		return Kernel{}, err
 	}

@@ -36,7 +36,7 @@ func TestInitrdOfDebian(t *testing.T) {
 	tree := imagetest.Overlay(t, debian)
 	var log bytes.Buffer
 	spec := initrd.InitrdSpec{
-		Tree: tree, KernelVersion: kernel, Out: filepath.Join(t.TempDir(), "initrd"),
+		ImageDir: tree, KernelVersion: kernel, Out: filepath.Join(t.TempDir(), "initrd"),
 		WorkDir: t.TempDir(), AddDrivers: []string{"cuse"}, Log: &log,
 	}
 	start := time.Now()
@@ -102,7 +102,7 @@ func TestInitrdOfDebian(t *testing.T) {
 	}
 }
 
-// siteTree returns a Debian tree with the settings of a site: options of modules, names of interfaces, vendor drivers,
+// siteTree returns a Debian image directory with the settings of a site: options of modules, names of interfaces, vendor drivers,
 // firmware and microcode.
 func siteTree(t *testing.T) (tree, version string) {
 	t.Helper()
@@ -170,7 +170,7 @@ func TestInitrdBoots(t *testing.T) {
 	kernel := kernels[slices.IndexFunc(kernels, func(k initrd.Kernel) bool { return k.Version == version })]
 	file := filepath.Join(t.TempDir(), "initrd")
 	must(t, initrd.BuildInitrd(t.Context(), initrd.InitrdSpec{
-		Tree: tree, KernelVersion: version, Out: file,
+		ImageDir: tree, KernelVersion: version, Out: file,
 	}))
 	checkSiteInitrd(t, file, version)
 	installer, err := smallinitrd.InstallerArchive(imagetest.DummyInstaller(t), true)
@@ -240,12 +240,12 @@ func TestInitrdErrors(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			out := t.TempDir()
-			spec := initrd.InitrdSpec{Tree: imagetest.Plant(t, tt.files...), KernelVersion: "1", Out: filepath.Join(out, "initrd"), WorkDir: t.TempDir()}
+			spec := initrd.InitrdSpec{ImageDir: imagetest.Plant(t, tt.files...), KernelVersion: "1", Out: filepath.Join(out, "initrd"), WorkDir: t.TempDir()}
 			if tt.change != nil {
 				tt.change(&spec)
 			}
 			err := initrd.BuildInitrd(t.Context(), spec)
-			if err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), spec.Tree) {
+			if err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), spec.ImageDir) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}
 			if left := imagetest.List(t, out); len(left) != 0 {
@@ -262,7 +262,7 @@ func TestInitrdOnAFullDisk(t *testing.T) {
 	must(t, unix.Mount("tmpfs", work, "tmpfs", 0, "size=9m"))
 	t.Cleanup(func() { must(t, unix.Unmount(work, 0)) })
 	err := initrd.BuildInitrd(t.Context(), initrd.InitrdSpec{
-		Tree: tree, KernelVersion: kernel, Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: work,
+		ImageDir: tree, KernelVersion: kernel, Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: work,
 	})
 	if !errors.Is(err, unix.ENOSPC) || !strings.Contains(err.Error(), "no space left in "+work+", the directory for temporary files") || strings.Contains(err.Error(), "depmod") {
 		t.Errorf("got %v, want no space left in %s and nothing else", err, work)
@@ -278,8 +278,8 @@ func TestInitrdWithMissingModules(t *testing.T) {
 	tree, kernel := imagetest.DebianTreeWith(t, "ext4", "xfs")
 	var warnings []string
 	spec := initrd.InitrdSpec{
-		Tree: tree, KernelVersion: kernel, Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: t.TempDir(),
-		AddModules: []string{"nosuch", "lvm", "bash"}, // the tree has the module lvm, but not its programs
+		ImageDir: tree, KernelVersion: kernel, Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: t.TempDir(),
+		AddModules: []string{"nosuch", "lvm", "bash"}, // the image directory has the module lvm, but not its programs
 		AddDrivers: []string{"mlx_en", "virtio-net", "ext4.ko", "igb_uio", "fs-xfs", "af_packet", "net-pf-17", "=drivers/net", "=drivers/nosuch"},
 		Warn:       func(w string) { warnings = append(warnings, w) },
 	}

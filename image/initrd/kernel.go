@@ -18,55 +18,55 @@ import (
 	"github.com/clustervision/luna/image/sandbox"
 )
 
-// ErrNoKernel is wrapped by the error of [Kernels] for a tree without a bootable kernel.
+// ErrNoKernel is wrapped by the error of [Kernels] for an image directory without a bootable kernel.
 var ErrNoKernel = errors.New("no kernels installed")
 
-// Kernel is a kernel with its modules in a tree.
+// Kernel is a kernel with its modules in an image directory.
 type Kernel struct {
 	Version string // as in uname -r: "6.1.0-50-amd64", "5.14.0-427.13.1.el9_4.x86_64"
 	Image   string // path of the bootable file on this machine
 	Modules string // path of the modules on this machine
 }
 
-// Kernels returns the kernels of a tree. The first kernel is the newest regular one, which nodes boot by
+// Kernels returns the kernels of an image directory. The first kernel is the newest regular one, which nodes boot by
 // default; see compareKernels.
 //
 // A kernel needs a directory of modules, lib/modules/VERSION or usr/lib/modules/VERSION, and an image:
 // boot/vmlinuz-VERSION (Debian, and the RHEL family after kernel-install) or vmlinuz in the directory of
 // modules (RHEL family). SUSE names the image Image on arm64, and vmlinux on POWER. Symbolic links are resolved
-// inside the tree, as in a chroot.
-func Kernels(tree string) ([]Kernel, error) {
-	if info, err := os.Stat(tree); err != nil {
+// inside the image directory, as in a chroot.
+func Kernels(imageDir string) ([]Kernel, error) {
+	if info, err := os.Stat(imageDir); err != nil {
 		return nil, fmt.Errorf("look for kernels: %w", err)
 	} else if !info.IsDir() {
-		return nil, fmt.Errorf("look for kernels: '%s' is not a directory", tree)
+		return nil, fmt.Errorf("look for kernels: '%s' is not a directory", imageDir)
 	}
 	var kernels []Kernel
 	for _, parent := range []string{"lib/modules", "usr/lib/modules"} {
-		dir, err := securejoin.SecureJoin(tree, parent)
+		dir, err := securejoin.SecureJoin(imageDir, parent)
 		if err != nil {
-			return nil, fmt.Errorf("look for kernels in '%s': %w", tree, err)
+			return nil, fmt.Errorf("look for kernels in '%s': %w", imageDir, err)
 		}
 		versions, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, fmt.Errorf("look for kernels: %w", err)
 		}
 		for _, v := range versions {
-			if k, ok := kernelIn(tree, parent, v.Name()); ok {
+			if k, ok := kernelIn(imageDir, parent, v.Name()); ok {
 				kernels = append(kernels, k)
 			}
 		}
 	}
 	if len(kernels) == 0 {
-		return nil, fmt.Errorf("%w in '%s': install linux-image-amd64 (Debian) or kernel (RHEL family) in the image", ErrNoKernel, tree)
+		return nil, fmt.Errorf("%w in '%s': install linux-image-amd64 (Debian) or kernel (RHEL family) in the image", ErrNoKernel, imageDir)
 	}
 	slices.SortStableFunc(kernels, compareKernels)
 	// If /lib is a link to /usr/lib, each kernel was found twice.
 	return slices.CompactFunc(kernels, func(a, b Kernel) bool { return a.Version == b.Version }), nil
 }
 
-func kernelIn(tree, parent, version string) (Kernel, bool) {
-	modules, err := securejoin.SecureJoin(tree, filepath.Join(parent, version))
+func kernelIn(imageDir, parent, version string) (Kernel, bool) {
+	modules, err := securejoin.SecureJoin(imageDir, filepath.Join(parent, version))
 	if err != nil {
 		return Kernel{}, false
 	}
@@ -75,7 +75,7 @@ func kernelIn(tree, parent, version string) (Kernel, bool) {
 	}
 	for _, image := range []string{"vmlinuz", "Image", "vmlinux"} {
 		for _, path := range []string{"boot/" + image + "-" + version, filepath.Join(parent, version, image)} {
-			if file, ok := sandbox.FileIn(tree, path); ok {
+			if file, ok := sandbox.FileIn(imageDir, path); ok {
 				return Kernel{Version: version, Image: file, Modules: modules}, true
 			}
 		}
@@ -83,7 +83,7 @@ func kernelIn(tree, parent, version string) (Kernel, bool) {
 	return Kernel{}, false
 }
 
-// compareKernels orders the kernels of a tree. The first kernel is the best one for any machine.
+// compareKernels orders the kernels of an image directory. The first kernel is the best one for any machine.
 //
 // Beside the regular kernel, distributions offer special builds: for clouds, real time, debugging, other page sizes, or
 // one vendor. A special build often has the newest version, but not the drivers of real machines. The names of special
@@ -94,7 +94,7 @@ func kernelIn(tree, parent, version string) (Kernel, bool) {
 //	5.15.0-105-generic      regular      5.15.0-1060-aws                     special: aws
 //	5.14.0-427.el9.x86_64   regular      5.14.0-427.el9.x86_64+rt-debug      special: rt, debug
 //
-// The kernel with the fewest unknown words is first. So a tree with only special builds has a kernel too. The name of an
+// The kernel with the fewest unknown words is first. So an image directory with only special builds has a kernel too. The name of an
 // unknown distribution does not matter, because all its versions contain the name. Next the version decides, and then the
 // number of modules.
 func compareKernels(a, b Kernel) int {

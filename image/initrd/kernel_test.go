@@ -17,7 +17,7 @@ import (
 func TestKernels(t *testing.T) {
 	tests := map[string]struct {
 		files []string
-		want  []string // version and image, below the tree
+		want  []string // version and image, below the image directory
 	}{
 		"Debian": {
 			[]string{"boot/vmlinuz-6.1.0-9-amd64", "boot/vmlinuz-6.1.0-10-amd64", "usr/lib/modules/6.1.0-9-amd64/", "usr/lib/modules/6.1.0-10-amd64/", "lib -> usr/lib"},
@@ -78,7 +78,7 @@ func TestNoKernels(t *testing.T) {
 	}
 }
 
-// Each case lists the kernels of a tree in the expected order.
+// Each case lists the kernels of an image directory in the expected order.
 func TestKernelToBoot(t *testing.T) {
 	for name, want := range map[string][]string{
 		"Debian":             {"6.1.0-58-amd64", "6.1.0-9-amd64", "6.1.0-60-cloud-amd64", "6.1.0-58-rt-amd64"},

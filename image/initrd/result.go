@@ -37,7 +37,7 @@ func openResult(dir, name string) (*os.File, error) {
 }
 
 // joinResult writes prefix and the result of a build, dir/name, to the path to. If the build had noCompressor, the result is
-// compressed with gzip, in a third of the time that the gzip of the tree would need. Its first bytes do not tell:
+// compressed with gzip, in a third of the time that the gzip of the image directory would need. Its first bytes do not tell:
 // dracut 112 puts a plain archive before the compressed one.
 func joinResult(prefix []byte, dir, name, compressor, to string) error {
 	in, err := openResult(dir, name)

@@ -31,14 +31,16 @@ var tools = []struct {
 // noCompressor lets dracut write plain archives.
 const noCompressor = "cat"
 
-// HasDracut reports whether a tree has dracut, which [BuildInitrd] needs.
-func HasDracut(tree string) bool { return sandbox.CommandIn(tree, sandbox.BuildPath, "dracut") != "" }
+// HasDracut reports whether an image directory has dracut, which [BuildInitrd] needs.
+func HasDracut(imageDir string) bool {
+	return sandbox.CommandIn(imageDir, sandbox.BuildPath, "dracut") != ""
+}
 
-// findTools returns the path of dracut and its compressor: zstd if the kernel and the tree support it,
+// findTools returns the path of dracut and its compressor: zstd if the kernel and the image directory support it,
 // else none. If a tool is missing, the error names its package.
-func findTools(tree string, kernel Kernel) (dracut, compress string, err error) {
+func findTools(imageDir string, kernel Kernel) (dracut, compress string, err error) {
 	var missing []string
-	installed := func(command string) bool { return sandbox.CommandIn(tree, sandbox.BuildPath, command) != "" }
+	installed := func(command string) bool { return sandbox.CommandIn(imageDir, sandbox.BuildPath, command) != "" }
 	for _, t := range tools {
 		if !slices.ContainsFunc(t.commands, installed) {
 			missing = append(missing, fmt.Sprintf("%s is missing: install %s in the image", t.commands[0], t.packages))
@@ -48,19 +50,21 @@ func findTools(tree string, kernel Kernel) (dracut, compress string, err error) 
 		return "", "", errors.New(strings.Join(missing, "; "))
 	}
 	compress = noCompressor
-	if installed("zstd") && ReadsZstd(tree, kernel) {
+	if installed("zstd") && ReadsZstd(imageDir, kernel) {
 		compress = "zstd -q -9 -T2" // the output is the same for any number of threads above one
 	}
-	return sandbox.CommandIn(tree, sandbox.BuildPath, "dracut"), compress, nil
+	return sandbox.CommandIn(imageDir, sandbox.BuildPath, "dracut"), compress, nil
 }
 
 // ReadsZstd reports whether a kernel can decompress an initrd with zstd, according to its configuration.
-func ReadsZstd(tree string, kernel Kernel) bool { return HasOption(tree, kernel, "CONFIG_RD_ZSTD") }
+func ReadsZstd(imageDir string, kernel Kernel) bool {
+	return HasOption(imageDir, kernel, "CONFIG_RD_ZSTD")
+}
 
-// HasOption reports whether the configuration of a kernel is in the tree, and sets an option to "y".
-func HasOption(tree string, kernel Kernel, option string) bool {
+// HasOption reports whether the configuration of a kernel is in the image directory, and sets an option to "y".
+func HasOption(imageDir string, kernel Kernel, option string) bool {
 	for _, config := range []string{"boot/config-" + kernel.Version, "lib/modules/" + kernel.Version + "/config", "usr/lib/modules/" + kernel.Version + "/config"} {
-		if file, ok := sandbox.FileIn(tree, config); ok {
+		if file, ok := sandbox.FileIn(imageDir, config); ok {
 			text, err := os.ReadFile(file)
 			return err == nil && bytes.Contains(text, []byte("\n"+option+"=y\n"))
 		}

@@ -18,7 +18,7 @@ func shell(t *testing.T, tree, script string) {
 	imagetest.Run(t, "sh", "-ec", `cd "$0"; `+script, tree)
 }
 
-// build returns a tree, and the recorder of a build that has read a part of it.
+// build returns an image directory, and the recorder of a build that has read a part of it.
 func build(t *testing.T) (string, *inputs.Recorder) {
 	t.Helper()
 	tree := t.TempDir()

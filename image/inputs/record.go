@@ -41,29 +41,29 @@ type File struct {
 }
 
 // Change returns the reason why the build may now have another result, or "".
-func (r Record) Change(tree string) string {
+func (r Record) Change(imageDir string) string {
 	if r.Doubt != "" {
 		return r.Doubt
 	}
-	if err := checkMounts(tree); err != nil {
+	if err := checkMounts(imageDir); err != nil {
 		return err.Error()
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Files)) { // a directory comes before its files
-		if change := r.fileChange(tree, name); change != "" {
+		if change := r.fileChange(imageDir, name); change != "" {
 			return change
 		}
 	}
 	for _, dir := range slices.Sorted(maps.Keys(r.Lists)) {
-		if change := r.listChange(tree, dir); change != "" {
+		if change := r.listChange(imageDir, dir); change != "" {
 			return change
 		}
 	}
 	return ""
 }
 
-func (r Record) fileChange(tree, name string) string {
+func (r Record) fileChange(imageDir, name string) string {
 	before := r.Files[name]
-	now, _, err := readFile(tree, name)
+	now, _, err := readFile(imageDir, name)
 	switch {
 	case err != nil:
 		return err.Error()
@@ -73,15 +73,15 @@ func (r Record) fileChange(tree, name string) string {
 		return name + " is new"
 	case now == File{}:
 		return name + " was removed"
-	case name == libraryCache && r.findsSameLibraries(tree):
+	case name == libraryCache && r.findsSameLibraries(imageDir):
 		return ""
 	}
 	return name + " has changed"
 }
 
-func (r Record) listChange(tree, dir string) string {
+func (r Record) listChange(imageDir, dir string) string {
 	before := r.Lists[dir]
-	now, err := readNames(tree, dir)
+	now, err := readNames(imageDir, dir)
 	if err != nil {
 		return err.Error()
 	}
@@ -89,7 +89,7 @@ func (r Record) listChange(tree, dir string) string {
 		_, existed := slices.BinarySearch(before, name)
 		_, exists := slices.BinarySearch(now, name)
 		switch {
-		case existed == exists, r.Search.ignores(tree, dir, name):
+		case existed == exists, r.Search.ignores(imageDir, dir, name):
 		case exists:
 			return path.Join(dir, name) + " is new"
 		default:
@@ -99,9 +99,9 @@ func (r Record) listChange(tree, dir string) string {
 	return ""
 }
 
-// checkMounts fails for a tree with mounts, because an isolated build sees the files that a mount hides.
-func checkMounts(tree string) error {
-	points, err := artifact.MountsBelow(tree)
+// checkMounts fails for an image directory with mounts, because an isolated build sees the files that a mount hides.
+func checkMounts(imageDir string) error {
+	points, err := artifact.MountsBelow(imageDir)
 	if len(points) > 0 {
 		return fmt.Errorf("a file system is mounted at %s in the image directory", points[0])
 	}
@@ -113,21 +113,21 @@ func isMissing(err error) bool {
 }
 
 // readFile returns the present state of a name, and the change time of a regular file.
-func readFile(tree, name string) (f File, changed unix.Timespec, err error) {
+func readFile(imageDir, name string) (f File, changed unix.Timespec, err error) {
 	var st unix.Stat_t
-	err = unix.Lstat(tree+name, &st)
+	err = unix.Lstat(imageDir+name, &st)
 	if isMissing(err) {
 		return File{}, changed, nil
 	}
 	f = File{Mode: st.Mode, UID: st.Uid, GID: st.Gid, Device: st.Rdev}
 	switch st.Mode & unix.S_IFMT {
 	case unix.S_IFLNK:
-		f.Target, err = os.Readlink(tree + name)
+		f.Target, err = os.Readlink(imageDir + name)
 	case unix.S_IFREG:
 		changed = st.Ctim
 		f.Size = st.Size
 		f.Modified = st.Mtim
-		f.Sum, err = hashFile(tree+name, st.Size)
+		f.Sum, err = hashFile(imageDir+name, st.Size)
 	}
 	if err != nil {
 		return f, changed, fmt.Errorf("%s cannot be compared: %w", name, err)
@@ -154,8 +154,8 @@ func hashFile(file string, size int64) (sum [32]byte, err error) {
 }
 
 // readNames returns the sorted names in a directory. A missing directory is empty.
-func readNames(tree, dir string) ([]string, error) {
-	in, err := open(tree+dir, unix.O_DIRECTORY)
+func readNames(imageDir, dir string) ([]string, error) {
+	in, err := open(imageDir+dir, unix.O_DIRECTORY)
 	if isMissing(err) {
 		return nil, nil
 	} else if err != nil {

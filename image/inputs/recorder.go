@@ -9,7 +9,7 @@ import (
 // Recorder notes the inputs of one build. The build must call Lookup or List before it reads. A Recorder is safe for
 // concurrent use.
 type Recorder struct {
-	tree     string
+	imageDir string
 	progress func(bytes int64)
 
 	mu      sync.Mutex
@@ -18,12 +18,12 @@ type Recorder struct {
 }
 
 // NewRecorder returns a Recorder that passes the size of each new input to progress.
-func NewRecorder(tree string, progress func(bytes int64)) *Recorder {
+func NewRecorder(imageDir string, progress func(bytes int64)) *Recorder {
 	r := &Recorder{
-		tree: tree, progress: progress, changed: map[string]unix.Timespec{},
+		imageDir: imageDir, progress: progress, changed: map[string]unix.Timespec{},
 		record: Record{Files: map[string]File{}, Lists: map[string][]string{}},
 	}
-	r.doubt(checkMounts(tree))
+	r.doubt(checkMounts(imageDir))
 	return r
 }
 
@@ -34,7 +34,7 @@ func (r *Recorder) Lookup(name string) {
 	if _, known := r.record.Files[name]; known {
 		return
 	}
-	f, changed, err := readFile(r.tree, name)
+	f, changed, err := readFile(r.imageDir, name)
 	r.doubt(err)
 	r.record.Files[name] = f
 	if f.Mode&unix.S_IFMT == unix.S_IFREG {
@@ -50,7 +50,7 @@ func (r *Recorder) List(dir string) {
 	if _, known := r.record.Lists[dir]; known {
 		return
 	}
-	names, err := readNames(r.tree, dir)
+	names, err := readNames(r.imageDir, dir)
 	r.doubt(err)
 	r.record.Lists[dir] = names
 }
@@ -76,7 +76,7 @@ func (r *Recorder) Complete() bool {
 }
 
 // Finish returns the record after the build. If an input has changed meanwhile, the build may have read either state, so
-// the record fits no tree.
+// the record fits no image directory.
 func (r *Recorder) Finish() Record {
 	const unstable = "the image directory has changed during the last build"
 	r.mu.Lock()
@@ -84,12 +84,12 @@ func (r *Recorder) Finish() Record {
 	if r.record.Doubt != "" {
 		return Record{Doubt: "the last build was not recorded (" + r.record.Doubt + ")"}
 	}
-	if r.record.Change(r.tree) != "" {
+	if r.record.Change(r.imageDir) != "" {
 		return Record{Doubt: unstable}
 	}
 	for name, changed := range r.changed { // shows a change that was taken back
 		var st unix.Stat_t
-		if unix.Lstat(r.tree+name, &st) != nil || st.Ctim != changed {
+		if unix.Lstat(r.imageDir+name, &st) != nil || st.Ctim != changed {
 			return Record{Doubt: unstable}
 		}
 	}

@@ -44,14 +44,14 @@ func (r *Recorder) Narrow() {
 		if f.Mode&unix.S_IFMT != unix.S_IFREG {
 			continue
 		}
-		script, err := readScript(r.tree + name)
+		script, err := readScript(r.imageDir + name)
 		if err != nil {
 			return // each name counts
 		}
 		patterns = append(patterns, patternsOf(string(script))...)
 	}
 	slices.Sort(patterns)
-	r.record.Search = &Search{Patterns: slices.Compact(patterns), Libraries: r.record.libraries(r.tree)}
+	r.record.Search = &Search{Patterns: slices.Compact(patterns), Libraries: r.record.libraries(r.imageDir)}
 }
 
 func patternsOf(script string) (patterns []string) {
@@ -67,11 +67,11 @@ func patternsOf(script string) (patterns []string) {
 }
 
 // ignores reports whether the build passes over a name in a listed directory.
-func (s *Search) ignores(tree, dir, name string) bool {
+func (s *Search) ignores(imageDir, dir, name string) bool {
 	if s == nil || !sharedDir.MatchString(dir) {
 		return false
 	}
-	if info, err := os.Lstat(path.Join(tree, dir, name)); err == nil && info.IsDir() && s.matches(name+"/") {
+	if info, err := os.Lstat(path.Join(imageDir, dir, name)); err == nil && info.IsDir() && s.matches(name+"/") {
 		return false
 	}
 	return !s.matches(name)
@@ -102,8 +102,8 @@ func readScript(file string) ([]byte, error) {
 }
 
 // readCache returns the content of libraryCache, or nothing after an error.
-func readCache(tree string) []byte {
-	in, err := open(tree+libraryCache, 0)
+func readCache(imageDir string) []byte {
+	in, err := open(imageDir+libraryCache, 0)
 	if err != nil {
 		return nil
 	}
@@ -113,23 +113,23 @@ func readCache(tree string) []byte {
 }
 
 // findsSameLibraries reports whether libraryCache still gives the build the same answers.
-func (r Record) findsSameLibraries(tree string) bool {
+func (r Record) findsSameLibraries(imageDir string) bool {
 	if r.Search == nil || len(r.Search.Libraries) == 0 {
 		return false
 	}
-	return slices.Equal(r.Search.Libraries, r.libraries(tree))
+	return slices.Equal(r.Search.Libraries, r.libraries(imageDir))
 }
 
 // libraries returns the entries of libraryCache that concern the build, and the directories of all entries, in which dracut
 // searches. The result is empty for an unknown format. If the dynamic linker wants a library, it looks the name up in some
 // directory, also if the cache lacks the library.
-func (r Record) libraries(tree string) (entries []string) {
+func (r Record) libraries(imageDir string) (entries []string) {
 	wanted := map[string]bool{}
 	for name := range r.Files {
 		wanted[path.Base(name)] = true
 	}
 	var dirs []string
-	for _, l := range parseLibraries(readCache(tree)) {
+	for _, l := range parseLibraries(readCache(imageDir)) {
 		dirs = append(dirs, path.Dir(l.file))
 		if wanted[l.name] || wanted[path.Base(l.file)] {
 			entries = append(entries, fmt.Sprint(l))

@@ -21,11 +21,11 @@ var directive = regexp.MustCompile(`^\s*(\w+)\s+(\S+)\s*(.*?)\s*$`)
 func (k *Kernel) configure() error {
 	k.Config = map[string][]byte{}
 	for _, dir := range configDirs {
-		for _, name := range k.tree.list(dir) {
+		for _, name := range k.imageDir.list(dir) {
 			if _, hidden := k.Config[name]; hidden || !strings.HasSuffix(name, ".conf") || name[0] == '.' {
 				continue
 			}
-			content, err := k.tree.ReadFile(dir + "/" + name)
+			content, err := k.imageDir.ReadFile(dir + "/" + name)
 			if err != nil && !errors.Is(err, fs.ErrNotExist) { // a link to /dev/null is an empty file
 				return err
 			}

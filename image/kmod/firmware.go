@@ -19,7 +19,7 @@ func FirmwareDirs(version string) []string {
 // Firmware returns the files that the kernel would load for a path or a pattern, by their paths below /lib/firmware. Most
 // modules name firmware for many versions of a card, and an image has only some of these files.
 func (k *Kernel) Firmware(pattern string) (map[string][]byte, error) {
-	files, found, top := map[string][]byte{}, map[string]bool{}, k.tree.lib("firmware")
+	files, found, top := map[string][]byte{}, map[string]bool{}, k.imageDir.lib("firmware")
 	// The kernel searches all directories for a plain file before it searches for a compressed file.
 	for _, suffix := range []string{"", ".zst", ".xz"} {
 		for _, dir := range FirmwareDirs(k.version) {
@@ -27,7 +27,7 @@ func (k *Kernel) Firmware(pattern string) (map[string][]byte, error) {
 				if found[name] || found[strings.TrimSuffix(name, suffix)] {
 					continue
 				}
-				content, err := k.tree.ReadFile(path.Join(top, dir, name))
+				content, err := k.imageDir.ReadFile(path.Join(top, dir, name))
 				if errors.Is(err, fs.ErrNotExist) {
 					continue
 				} else if err != nil {
@@ -46,7 +46,7 @@ func (k *Kernel) glob(dir, pattern string) (paths []string) {
 		return []string{pattern}
 	}
 	first, rest, _ := strings.Cut(pattern, "/")
-	for _, name := range k.tree.list(dir) {
+	for _, name := range k.imageDir.list(dir) {
 		if ok, _ := path.Match(first, name); ok { // an invalid pattern matches nothing
 			for _, below := range k.glob(path.Join(dir, name), rest) {
 				paths = append(paths, path.Join(name, below))
@@ -103,12 +103,12 @@ func (k *Kernel) MicrocodeArchive() ([]byte, error) {
 func (k *Kernel) microcode(vendorDir string) (all []byte, err error) {
 	var dirs []string
 	for _, dir := range FirmwareDirs(k.version) {
-		dirs = append(dirs, path.Join(k.tree.lib("firmware"), dir, vendorDir))
+		dirs = append(dirs, path.Join(k.imageDir.lib("firmware"), dir, vendorDir))
 	}
 	dirs = append(dirs, "usr/share/microcode_ctl/ucode_with_caveats/intel/"+vendorDir) // RHEL family
 	found, added := map[string]bool{}, map[string]bool{}
 	for _, dir := range dirs {
-		for _, file := range k.tree.list(dir) {
+		for _, file := range k.imageDir.list(dir) {
 			name := strings.TrimSuffix(strings.TrimSuffix(file, ".xz"), ".zst")
 			if found[name] || notMicrocode.MatchString(name) {
 				continue

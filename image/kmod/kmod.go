@@ -1,7 +1,7 @@
 // Package kmod reads what the system of an image knows about drivers: the kernel modules, the configuration of modprobe,
 // firmware and CPU microcode. All initrds take these parts from this package, so a node behaves the same with each initrd.
 //
-// The package reads the index files of depmod(8), and runs no program of the image. Links cannot lead out of the tree.
+// The package reads the index files of depmod(8), and runs no program of the image. Links cannot lead out of the image directory.
 package kmod
 
 import (
@@ -14,23 +14,23 @@ import (
 	"strings"
 )
 
-// Kernel has the modules of a kernel in a tree.
+// Kernel has the modules of a kernel in an image directory.
 type Kernel struct {
 	Modules map[string]*Module // by name; without the modules that are built into the kernel
 	BuiltIn map[string]bool    // by name
 	// Config has the files of modprobe.d that are in effect, by their names.
 	Config map[string][]byte
 
-	tree          Tree
+	imageDir      ImageDir
 	version       string
-	dir           string // of the modules, in the tree
+	dir           string // of the modules, in the image directory
 	onlySupported bool   // SUSE's modprobe refuses modules that SUSE does not support
 }
 
 // Module is a kernel module with its configuration. Lists of modules contain names.
 type Module struct {
 	Name string
-	// File is the path in the tree of the file that modprobe loads. The file may be a vendor's replacement.
+	// File is the path in the image directory of the file that modprobe loads. The file may be a vendor's replacement.
 	File string
 	// Origin is the path of the kernel's own module with this name, such as "drivers/net/virtio_net.ko". Origin is empty
 	// if only a vendor has the module.
@@ -46,10 +46,10 @@ type Module struct {
 }
 
 // Open reads the index files of a kernel and the configuration of modprobe.
-func Open(tree Tree, version string) (*Kernel, error) {
-	k := &Kernel{Modules: map[string]*Module{}, BuiltIn: map[string]bool{}, tree: tree, version: version}
-	k.dir = k.tree.lib("modules/" + version)
-	dep, err := tree.ReadFile(k.dir + "/modules.dep")
+func Open(imageDir ImageDir, version string) (*Kernel, error) {
+	k := &Kernel{Modules: map[string]*Module{}, BuiltIn: map[string]bool{}, imageDir: imageDir, version: version}
+	k.dir = k.imageDir.lib("modules/" + version)
+	dep, err := imageDir.ReadFile(k.dir + "/modules.dep")
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("kernel %[1]s has no modules.dep: run 'depmod %[1]s' in the image", version)
 	} else if err != nil {
@@ -82,7 +82,7 @@ func Open(tree Tree, version string) (*Kernel, error) {
 
 // index returns the content of an optional index file.
 func (k *Kernel) index(name string) []byte {
-	content, _ := k.tree.ReadFile(k.dir + "/modules." + name)
+	content, _ := k.imageDir.ReadFile(k.dir + "/modules." + name)
 	return content
 }
 

@@ -60,7 +60,7 @@ func modinfo(content []byte) ([]byte, error) {
 
 // readCompressed returns the decompressed content of a file. The suffix of the name selects the format.
 func (k *Kernel) readCompressed(file string) ([]byte, error) {
-	content, err := k.tree.ReadFile(file)
+	content, err := k.imageDir.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}

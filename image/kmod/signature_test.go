@@ -56,7 +56,7 @@ func TestUnsigned(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	k, err := Open(Tree{Dir: tree}, "V")
+	k, err := Open(ImageDir{Dir: tree}, "V")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ const (
 	aclDefault = "system.posix_acl_default"
 )
 
-// textACL is an ACL as tar --acls writes it. It can contain the names of users and groups of the tree. So it is set at the
+// textACL is an ACL as tar --acls writes it. It can contain the names of users and groups of the image directory. So it is set at the
 // end of the layer, when /etc/passwd exists.
 type textACL struct{ file, attribute, text string }
 
@@ -53,10 +53,10 @@ func (u *unpacker) setACLs() error {
 	return nil
 }
 
-// readIDs returns the IDs in the file passwd or group of the tree.
+// readIDs returns the IDs in the file passwd or group of the image directory.
 func (u *unpacker) readIDs(name string) map[string]uint32 {
 	ids := map[string]uint32{}
-	file, ok := sandbox.FileIn(u.tree, name)
+	file, ok := sandbox.FileIn(u.imageDir, name)
 	if !ok {
 		return ids
 	}

@@ -47,7 +47,7 @@ func (f files) read(name string, v any) (digest v1.Hash, err error) {
 	return digest, err
 }
 
-// fromPath opens an OCI layout, an archive or a tar file of a tree.
+// fromPath opens an OCI layout, an archive or a tar file of an image directory.
 func (i *Image) fromPath(ctx context.Context, s Source, scratch string, platform v1.Platform) error {
 	info, err := os.Stat(s.Path)
 	switch {
@@ -100,7 +100,7 @@ func (i *Image) fromPath(ctx context.Context, s Source, scratch string, platform
 // archiveMember matches the names at the top of OCI and Docker archives.
 var archiveMember = regexp.MustCompile(`^(blobs|oci-layout|index\.json|manifest\.json|repositories|(sha256:)?[0-9a-f]{64}(\.[a-z.]+)?)(/|$)`)
 
-// holdsImages reports whether a tar is an archive of images, and not a tree. The first name decides.
+// holdsImages reports whether a tar is an archive of images, and not an image directory. The first name decides.
 func holdsImages(r io.Reader) (bool, error) {
 	plain, _, err := Decompress(r)
 	if err != nil {

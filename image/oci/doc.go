@@ -1,4 +1,4 @@
-// Package oci reads container images and tar files, and unpacks them into the tree of an operating system.
+// Package oci reads container images and tar files, and unpacks them into the image directory of an operating system.
 //
 // [Parse] reads the name of a source. [Open] finds the image and its digest. [Image.Unpack] applies the layers, the oldest
 // first, while they are downloaded. So no layer is stored, and the memory does not depend on the size of the files.

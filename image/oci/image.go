@@ -38,11 +38,11 @@ type Image struct {
 	Digest string
 
 	layers []layer
-	plain  bool // the only layer is a tar file of a tree
+	plain  bool // the only layer is a tar file of an image directory
 	close  func()
 }
 
-// layer is a tar with changes of the tree, possibly compressed.
+// layer is a tar with changes of the image directory, possibly compressed.
 type layer struct {
 	open   func() (io.ReadCloser, error)
 	size   int64

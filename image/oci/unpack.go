@@ -35,19 +35,19 @@ const (
 // umoci has only a global logger. Its relevant warning is about lost attributes, which are an error here.
 func init() { log.SetLevel(log.ErrorLevel) }
 
-// Unpack applies the layers to the empty directory tree, and verifies their digests. No entry is written outside of the
-// tree: names and symbolic links are resolved as in a chroot. Other users must not have access to the tree meanwhile.
-// progress receives the read and the total number of bytes. After an error the tree is useless.
-func (i *Image) Unpack(ctx context.Context, tree string, progress func(done, total int64)) error {
+// Unpack applies the layers to the empty directory imageDir, and verifies their digests. No entry is written outside of the
+// image directory: names and symbolic links are resolved as in a chroot. Other users must not have access to the image directory meanwhile.
+// progress receives the read and the total number of bytes. After an error the image directory is useless.
+func (i *Image) Unpack(ctx context.Context, imageDir string, progress func(done, total int64)) error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can set the owners of files: run the agent as root")
 	}
-	u := &unpacker{tree: tree, plain: i.plain, meter: meter{report: progress}}
+	u := &unpacker{imageDir: imageDir, plain: i.plain, meter: meter{report: progress}}
 	for _, l := range i.layers {
 		u.meter.total += l.size
 	}
 	// Most images have no entry for the root. This entry also removes an inherited ACL.
-	if err := umoci.NewTarExtractor(nil).UnpackEntry(tree, implied("."), nil); err != nil {
+	if err := umoci.NewTarExtractor(nil).UnpackEntry(imageDir, implied("."), nil); err != nil {
 		return err
 	}
 	for n, l := range i.layers {
@@ -73,11 +73,11 @@ func (i *Image) Unpack(ctx context.Context, tree string, progress func(done, tot
 }
 
 type unpacker struct {
-	tree  string
-	plain bool
-	meter meter
-	acls  []textACL // of the present layer
-	dir   string    // of the previous entry
+	imageDir string
+	plain    bool
+	meter    meter
+	acls     []textACL // of the present layer
+	dir      string    // of the previous entry
 }
 
 // implied returns the entry for a directory that has none.
@@ -97,7 +97,7 @@ func (u *unpacker) implyDirectory(extractor *umoci.TarExtractor, name string) er
 	if err := u.implyDirectory(extractor, path.Dir(name)); err != nil {
 		return err
 	}
-	return extractor.UnpackEntry(u.tree, implied(name), nil)
+	return extractor.UnpackEntry(u.imageDir, implied(name), nil)
 }
 
 // layer applies one layer.
@@ -174,7 +174,7 @@ func (u *unpacker) entry(extractor *umoci.TarExtractor, hdr *tar.Header, content
 	}
 	hdr.Name = "./" + name
 	hdr.Xattrs = u.allAttributes(hdr) //nolint:staticcheck // umoci reads only this field
-	if err := extractor.UnpackEntry(u.tree, hdr, data); err != nil {
+	if err := extractor.UnpackEntry(u.imageDir, hdr, data); err != nil {
 		return err
 	}
 	if !sparse && len(hdr.PAXRecords) == 0 || hdr.Typeflag == tar.TypeLink || whiteout {
@@ -244,7 +244,7 @@ func setAttribute(file, name string, value []byte) error {
 // find returns the path of an entry on this machine. The last element of the name may be a symbolic link.
 func (u *unpacker) find(name string) (string, error) {
 	dir, base := path.Split(name)
-	dir, err := securejoin.SecureJoin(u.tree, dir)
+	dir, err := securejoin.SecureJoin(u.imageDir, dir)
 	return filepath.Join(dir, base), err
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/clustervision/luna/test/imagetest"
 )
 
-// TestEqualsUmoci: each form of an image gives the tree of umoci unpack.
+// TestEqualsUmoci: each form of an image gives the image directory of umoci unpack.
 func TestEqualsUmoci(t *testing.T) {
 	needRoot(t, "setcap", "setfacl")
 	special, dir := imagetest.Plant(t, "special/ping", "special/acl/file"), t.TempDir()
@@ -64,7 +64,7 @@ func TestEqualsUmoci(t *testing.T) {
 	refused(t, "docker://"+registry+"/x:nosuch", Options{}, "has no such image")
 }
 
-// TestTarOfTree: a tar file of GNU tar gives the original tree.
+// TestTarOfTree: a tar file of GNU tar gives the original image directory.
 func TestTarOfTree(t *testing.T) {
 	tree := imagetest.EveryKind(t)
 	must(t, os.Truncate(tree+"/a/lastlog", 1<<30))
@@ -128,14 +128,14 @@ func TestImpliedDirectories(t *testing.T) {
 	}
 }
 
-// TestNothingOutside: names and links that lead out of the tree do not change the files there.
+// TestNothingOutside: names and links that lead out of the image directory do not change the files there.
 func TestNothingOutside(t *testing.T) {
 	needRoot(t)
 	outside := imagetest.Plant(t, "file")
 	before, up := imagetest.Look(t, outside), strings.Repeat("../", 20)+outside[1:]
 	for _, c := range []struct {
 		entries []string
-		inside  string // the file in the tree, or
+		inside  string // the file in the image directory, or
 		err     string
 	}{
 		{entries: []string{up + "/file=new"}, inside: outside + "/file"},

@@ -2,7 +2,7 @@ package origin
 
 import "github.com/clustervision/luna/inventory"
 
-// Kernel is the selected kernel of a tree. Two builds of a kernel can have the same Version.
+// Kernel is the selected kernel of an image directory. Two builds of a kernel can have the same Version.
 type Kernel struct {
 	Version string // as in uname -r
 	SHA256  string // of the artifact
@@ -13,7 +13,7 @@ func (k Kernel) isOf(v *inventory.ImageVersion) bool {
 	return k.Version == v.KernVer && k.SHA256 == v.Kernel.SHA256
 }
 
-// MayKeepBoot returns an error unless the kernel of v fits the modules of the tree. This is the rule of pack --image.
+// MayKeepBoot returns an error unless the kernel of v fits the modules of the image directory. This is the rule of build --image.
 func (k Kernel) MayKeepBoot(osimage string, v *inventory.ImageVersion) error {
 	switch {
 	case k.isOf(v):
@@ -26,7 +26,7 @@ func (k Kernel) MayKeepBoot(osimage string, v *inventory.ImageVersion) error {
 		"version %s of osimage '%s' boots kernel %s and the osimage says %s: build the boot files too", v.ID, osimage, v.KernVer, k.Version)
 }
 
-// MayKeepRoot returns an error unless the kernel of the tree fits the modules of v. This is the rule of pack --boot.
+// MayKeepRoot returns an error unless the kernel of the image directory fits the modules of v. This is the rule of build --boot.
 func (k Kernel) MayKeepRoot(osimage string, v *inventory.ImageVersion) error {
 	if k.isOf(v) || k.Modules != "" && k.Modules == v.Modules[k.Version] {
 		return nil

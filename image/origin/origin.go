@@ -1,4 +1,4 @@
-// Package origin decides whether a pack would take a change back, and whether a kernel fits a root file system.
+// Package origin decides whether a build would take a change back, and whether a kernel fits a root file system.
 // The functions read no disk and no clock. agent/images/DESIGN.md describes the rules.
 package origin
 
@@ -10,18 +10,18 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Origin is the memory of a tree: the marks of the versions from which it stems. See [inventory.ImageVersion.Mark].
-// A tree that Luna has never packed or created has an empty Origin.
+// Origin is the memory of an image directory: the marks of the versions from which it stems. See [inventory.ImageVersion.Mark].
+// An image directory that Luna has never built or created has an empty Origin.
 type Origin []string
 
-// Has reports whether the tree stems from the version.
+// Has reports whether the image directory stems from the version.
 func (o Origin) Has(v *inventory.ImageVersion) bool { return slices.Contains(o, v.Mark()) }
 
 func (o Origin) with(marks ...string) Origin {
 	return lists.AppendNew(slices.Clone(o), marks...)
 }
 
-// Unpacked returns the origin of a tree with the files of a version.
+// Unpacked returns the origin of an image directory with the files of a version.
 func Unpacked(inv *inventory.Inventory, v *inventory.ImageVersion) Origin {
 	origin := Origin(v.Stems).with(v.Mark())
 	if v.Serial > 0 {
@@ -44,13 +44,13 @@ func Imported(inv *inventory.Inventory, o *inventory.OSImage, before Origin) Ori
 	return before.with(newest.Mark())
 }
 
-// Grabbed returns the origin after a grab from a node that has installed a version. The tree then has files of both.
+// Grabbed returns the origin after a grab from a node that has installed a version. The image directory then has files of both.
 func Grabbed(inv *inventory.Inventory, installed *inventory.ImageVersion, before Origin) Origin {
 	node := Unpacked(inv, installed)
 	return slices.DeleteFunc(slices.Clone(before), func(mark string) bool { return !slices.Contains(node, mark) })
 }
 
-// Doubt returns why a tree may lack changes of a version, or "" if the tree stems from the version. The version may be nil.
+// Doubt returns why an image directory may lack changes of a version, or "" if the image directory stems from the version. The version may be nil.
 func (o Origin) Doubt(osimage string, v *inventory.ImageVersion) string {
 	if v == nil || o.Has(v) {
 		return ""
@@ -60,8 +60,8 @@ func (o Origin) Doubt(osimage string, v *inventory.ImageVersion) string {
 		verb = "is not known to"
 	}
 	text := fmt.Sprintf("the directory of osimage '%s' %s derive from version %s", osimage, verb, v.ID)
-	if v.PackedBy != "" {
-		text += fmt.Sprintf(", which head '%s' has built", v.PackedBy)
+	if v.BuiltBy != "" {
+		text += fmt.Sprintf(", which head '%s' has built", v.BuiltBy)
 	}
 	return text
 }

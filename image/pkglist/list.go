@@ -1,4 +1,4 @@
-// Package pkglist asks the dpkg-query and the rpm of a tree for its packages, and defines the file that stores the answer.
+// Package pkglist asks the dpkg-query and the rpm of an image directory for its packages, and defines the file that stores the answer.
 package pkglist
 
 import (
@@ -10,7 +10,7 @@ import (
 // Package is an installed package. The version has the notation of the package manager, with the epoch.
 type Package struct{ Name, Version, Arch string }
 
-// List has the packages of a tree. A name can occur with several architectures, and with several versions, as for kernels.
+// List has the packages of an image directory. A name can occur with several architectures, and with several versions, as for kernels.
 type List []Package
 
 // Text returns the stored form, which all later releases must read: sorted lines with tabs between the fields.

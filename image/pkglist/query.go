@@ -19,16 +19,16 @@ const (
 	maxSeconds = 120
 )
 
-// Commands returns a command for each package manager of a tree. A tree can have both, and either may own its files.
+// Commands returns a command for each package manager of an image directory. An image directory can have both, and either may own its files.
 // Each command prints lines with the state, the name, the version and the architecture.
-func Commands(tree string) (commands [][]string) {
-	dpkg := sandbox.CommandIn(tree, sandbox.BuildPath, "dpkg-query")
-	_, hasDatabase := sandbox.FileIn(tree, "/var/lib/dpkg/status")
+func Commands(imageDir string) (commands [][]string) {
+	dpkg := sandbox.CommandIn(imageDir, sandbox.BuildPath, "dpkg-query")
+	_, hasDatabase := sandbox.FileIn(imageDir, "/var/lib/dpkg/status")
 	if dpkg != "" && hasDatabase {
 		commands = append(commands, []string{dpkg, "--show", `--showformat=${db:Status-Status}\t${Package}\t${Version}\t${Architecture}\n`})
 	}
 	// Only rpm knows the place and the format of its database. The check of the headers would take most of its time.
-	if rpm := sandbox.CommandIn(tree, sandbox.BuildPath, "rpm"); rpm != "" {
+	if rpm := sandbox.CommandIn(imageDir, sandbox.BuildPath, "rpm"); rpm != "" {
 		const format = `installed\t%{NAME}\t%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\t%{ARCH}\n`
 		commands = append(commands, []string{rpm, "--query", "--all", "--nodigest", "--nosignature", "--queryformat", format})
 	}
@@ -93,7 +93,7 @@ func (b *limitedBuffer) Write(p []byte) (int, error) {
 	return b.data.Write(p)
 }
 
-// parseOutput returns the packages that have files in the tree. These include the packages of an interrupted installation.
+// parseOutput returns the packages that have files in the image directory. These include the packages of an interrupted installation.
 func parseOutput(output string) (List, error) {
 	var kept strings.Builder
 	for line := range strings.Lines(output) {

@@ -23,12 +23,12 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// query returns the list of a tree, and verifies that the query leaves the tree as it is.
+// query returns the list of an image directory, and verifies that the query leaves the image directory as it is.
 func query(t *testing.T, tree string) (string, error) {
 	t.Helper()
 	_, before := imagetest.Pack(t, tree)
 	recorder := inputs.NewRecorder(tree, func(int64) {})
-	list, err := pkglist.Query(t.Context(), sandbox.Isolated{Tree: tree, Work: t.TempDir(), Observer: recorder}, pkglist.Commands(tree))
+	list, err := pkglist.Query(t.Context(), sandbox.Isolated{ImageDir: tree, Work: t.TempDir(), Observer: recorder}, pkglist.Commands(tree))
 	if _, after := imagetest.Pack(t, tree); after.SHA256 != before.SHA256 {
 		t.Error("the query has changed the tree")
 	}
@@ -160,7 +160,7 @@ func TestQueryEndsWithItsContext(t *testing.T) {
 	tree := treeWithScript(t, "while :; do :; done")
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, err := pkglist.Query(ctx, sandbox.Isolated{Tree: tree, Work: t.TempDir()}, pkglist.Commands(tree)); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := pkglist.Query(ctx, sandbox.Isolated{ImageDir: tree, Work: t.TempDir()}, pkglist.Commands(tree)); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got the error %v, want the end of the context", err)
 	}
 }

@@ -27,21 +27,21 @@ const (
 	exitMissing = 127 // the command does not exist
 )
 
-// chrootPath is the PATH of commands in a tree.
+// chrootPath is the PATH of commands in an image directory.
 const chrootPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 // ChrootSpec describes a command for [Chroot].
 type ChrootSpec struct {
-	Tree string // the tree of the image
-	Name string // the name of the image in the prompt
-	// KernelVersion is the output of uname -r in the tree. Default: the version of the running kernel.
+	ImageDir string // the image directory
+	Name     string // the name of the image in the prompt
+	// KernelVersion is the output of uname -r in the image directory. Default: the version of the running kernel.
 	KernelVersion string
 	// Command is a command with its arguments. Default: a shell, bash if possible.
 	Command []string
 	// Stdin, Stdout and Stderr are passed to the command. An [os.File], such as a terminal, is passed directly.
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
-	// User is shown to users who cannot enter the tree at the same time. Default: root.
+	// User is shown to users who cannot enter the image directory at the same time. Default: root.
 	User string
 	// Warn, if not nil, receives warnings about missing features.
 	Warn func(message string)
@@ -49,17 +49,17 @@ type ChrootSpec struct {
 
 // chrootJob is the input of the second stage.
 type chrootJob struct {
-	Tree, KernelVersion string
-	Path                string // of the command, in the tree
-	Resolv              string // the file to hide with this machine's resolv.conf; "": no file
+	ImageDir, KernelVersion string
+	Path                    string // of the command, in the image directory
+	Resolv                  string // the file to hide with this machine's resolv.conf; "": no file
 }
 
-// Chroot runs a command with a tree as its root and returns the exit status: 128+N after signal N. Chroot needs root
-// privileges. Only one Chroot at a time can run in a tree. A second one returns a [LockedError].
+// Chroot runs a command with an image directory as its root and returns the exit status: 128+N after signal N. Chroot needs root
+// privileges. Only one Chroot at a time can run in an image directory. A second one returns a [LockedError].
 //
 // The command sees the /dev and the /etc/resolv.conf of this machine, its own /proc and /run, and a read-only /sys.
 // These are mounted in a mount namespace. The command also has its own PID namespace. When the command ends, the kernel
-// removes the mounts and kills all remaining processes. So Chroot leaves no trace in the tree.
+// removes the mounts and kills all remaining processes. So Chroot leaves no trace in the image directory.
 //
 // uname(2) returns KernelVersion as the kernel release. Before Linux 5.0, and for 32-bit programs, it returns the
 // release of the running kernel.
@@ -75,15 +75,15 @@ func Chroot(ctx context.Context, spec ChrootSpec) (exitCode int, err error) {
 	}
 	exitCode, err = spec.chroot(ctx)
 	if err != nil {
-		err = fmt.Errorf("chroot into %s: %w", spec.Tree, err)
+		err = fmt.Errorf("chroot into %s: %w", spec.ImageDir, err)
 	}
 	return exitCode, err
 }
 
 func (spec ChrootSpec) chroot(ctx context.Context) (exitCode int, err error) {
-	tree, err := filepath.Abs(spec.Tree)
+	imageDir, err := filepath.Abs(spec.ImageDir)
 	if err == nil {
-		tree, err = filepath.EvalSymlinks(tree)
+		imageDir, err = filepath.EvalSymlinks(imageDir)
 	}
 	if err != nil {
 		return exitFailed, err
@@ -91,18 +91,18 @@ func (spec ChrootSpec) chroot(ctx context.Context) (exitCode int, err error) {
 	if os.Geteuid() != 0 {
 		return exitFailed, errors.New("root privileges are required: use sudo")
 	}
-	shell := cmp.Or(CommandIn(tree, chrootPath, "bash"), CommandIn(tree, chrootPath, "sh"))
+	shell := cmp.Or(CommandIn(imageDir, chrootPath, "bash"), CommandIn(imageDir, chrootPath, "sh"))
 	args := spec.Command
 	if len(args) == 0 {
 		args = []string{path.Base(cmp.Or(shell, "sh"))}
 	}
-	job := chrootJob{Tree: tree, KernelVersion: spec.KernelVersion, Path: args[0]}
+	job := chrootJob{ImageDir: imageDir, KernelVersion: spec.KernelVersion, Path: args[0]}
 	if !strings.Contains(args[0], "/") {
-		if job.Path = CommandIn(tree, chrootPath, args[0]); job.Path == "" {
+		if job.Path = CommandIn(imageDir, chrootPath, args[0]); job.Path == "" {
 			return exitMissing, fmt.Errorf("the image has no command '%s': install its package in the image", args[0])
 		}
 	}
-	lock, err := LockTree(tree, spec.User)
+	lock, err := LockImageDir(imageDir, spec.User)
 	if err != nil {
 		return exitFailed, err
 	}
@@ -153,15 +153,15 @@ func (spec ChrootSpec) environment(shell string) []string {
 }
 
 // prepareResolv sets job.Resolv. The second stage mounts this machine's resolv.conf over the file, because
-// package managers need DNS. If the tree has no resolv.conf, prepareResolv creates an empty file. cleanUp
-// removes the empty file and restores the modification time of its directory, so the artifact of the tree does
+// package managers need DNS. If the image directory has no resolv.conf, prepareResolv creates an empty file. cleanUp
+// removes the empty file and restores the modification time of its directory, so the artifact of the image directory does
 // not change.
 func (job *chrootJob) prepareResolv(warn func(string)) (cleanUp func() error, err error) {
 	cleanUp = func() error { return nil }
 	if _, err := os.Stat("/etc/resolv.conf"); err != nil {
 		return cleanUp, nil //nolint:nilerr // this machine has no DNS servers
 	}
-	file, err := securejoin.SecureJoin(job.Tree, "etc/resolv.conf")
+	file, err := securejoin.SecureJoin(job.ImageDir, "etc/resolv.conf")
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ func (job *chrootJob) prepareResolv(warn func(string)) (cleanUp func() error, er
 }
 
 func (job *chrootJob) resolvInRun() bool {
-	return strings.HasPrefix(job.Resolv, filepath.Join(job.Tree, "run")+"/")
+	return strings.HasPrefix(job.Resolv, filepath.Join(job.ImageDir, "run")+"/")
 }
 
 // handleSignals ignores the signals of the terminal until stop is called, because the command gets the same

@@ -52,7 +52,7 @@ func lchroot(tree string) int {
 		forbidSeccomp()
 	}
 	code, err := sandbox.Chroot(context.Background(), sandbox.ChrootSpec{
-		Tree: tree, Name: "compute", KernelVersion: fakeKernel, Command: os.Args[1:], User: "alice",
+		ImageDir: tree, Name: "compute", KernelVersion: fakeKernel, Command: os.Args[1:], User: "alice",
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
 		Warn: func(message string) { fmt.Fprintln(os.Stderr, "warning:", message) },
 	})
@@ -72,7 +72,7 @@ func lchrootCommand(t *testing.T, tree string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// smallTree creates a tree with a shell and a few programs of this machine.
+// smallTree creates an image directory with a shell and a few programs of this machine.
 func smallTree(t *testing.T) string {
 	t.Helper()
 	needRoot(t, "ldd", "busybox")
@@ -91,12 +91,12 @@ func smallTree(t *testing.T) string {
 	return tree
 }
 
-// inTree runs a command in a tree and waits for the end.
+// inTree runs a command in an image directory and waits for the end.
 func inTree(t *testing.T, tree, stdin string, command ...string) (exitCode int, stdout, stderr string, err error) {
 	t.Helper()
 	var out, errs bytes.Buffer
 	exitCode, err = sandbox.Chroot(t.Context(), sandbox.ChrootSpec{
-		Tree: tree, KernelVersion: fakeKernel, Command: command,
+		ImageDir: tree, KernelVersion: fakeKernel, Command: command,
 		Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &errs,
 		Warn: func(message string) { t.Errorf("%q: warning: %s", command, message) },
 	})
@@ -159,18 +159,18 @@ func TestChrootErrorsSayWhatToDo(t *testing.T) {
 		exit int
 		want string
 	}{
-		"no command":      {sandbox.ChrootSpec{Tree: tree, Command: []string{"perl"}}, 127, "the image has no command 'perl': install its package in the image"},
-		"no such file":    {sandbox.ChrootSpec{Tree: tree, Command: []string{"/bin/perl"}}, 127, "the image has no command '/bin/perl'"},
-		"no interpreter":  {sandbox.ChrootSpec{Tree: tree, Command: []string{"no-interpreter"}}, 127, "or not the interpreter of this script"},
-		"no program":      {sandbox.ChrootSpec{Tree: tree, Command: []string{"no-program"}}, 126, "'/bin/no-program' cannot be run on this machine: permission denied"},
-		"another machine": {sandbox.ChrootSpec{Tree: tree, Command: []string{"of-another-machine"}}, 126, "cannot be run on this machine: exec format error"},
-		"no shell":        {sandbox.ChrootSpec{Tree: bare}, 127, "the image has no command 'sh'"},
-		"no tree":         {sandbox.ChrootSpec{Tree: "/nonexistent"}, 125, "no such file"},
+		"no command":      {sandbox.ChrootSpec{ImageDir: tree, Command: []string{"perl"}}, 127, "the image has no command 'perl': install its package in the image"},
+		"no such file":    {sandbox.ChrootSpec{ImageDir: tree, Command: []string{"/bin/perl"}}, 127, "the image has no command '/bin/perl'"},
+		"no interpreter":  {sandbox.ChrootSpec{ImageDir: tree, Command: []string{"no-interpreter"}}, 127, "or not the interpreter of this script"},
+		"no program":      {sandbox.ChrootSpec{ImageDir: tree, Command: []string{"no-program"}}, 126, "'/bin/no-program' cannot be run on this machine: permission denied"},
+		"another machine": {sandbox.ChrootSpec{ImageDir: tree, Command: []string{"of-another-machine"}}, 126, "cannot be run on this machine: exec format error"},
+		"no shell":        {sandbox.ChrootSpec{ImageDir: bare}, 127, "the image has no command 'sh'"},
+		"no tree":         {sandbox.ChrootSpec{ImageDir: "/nonexistent"}, 125, "no such file"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			exit, err := sandbox.Chroot(t.Context(), tt.spec)
-			if exit != tt.exit || err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), tt.spec.Tree) {
+			if exit != tt.exit || err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), tt.spec.ImageDir) {
 				t.Errorf("got status %d and %v, want %d and %q", exit, err, tt.exit, tt.want)
 			}
 		})
@@ -178,7 +178,7 @@ func TestChrootErrorsSayWhatToDo(t *testing.T) {
 	imagetest.OnlyIn(t, filepath.Join(tree, "tmp"))
 }
 
-// mountPoints returns the mount points in the tree and in the system directories. Tests of other packages add different
+// mountPoints returns the mount points in the image directory and in the system directories. Tests of other packages add different
 // mounts at the same time.
 func mountPoints(t *testing.T, tree string) []string {
 	t.Helper()
@@ -194,7 +194,7 @@ func mountPoints(t *testing.T, tree string) []string {
 	return points
 }
 
-// TestChrootLeavesNoTrace verifies that the tree and the mounts are the same before and after, for each kind of
+// TestChrootLeavesNoTrace verifies that the image directory and the mounts are the same before and after, for each kind of
 // resolv.conf.
 func TestChrootLeavesNoTrace(t *testing.T) {
 	for name, prepare := range map[string]func(tree string) error{
@@ -220,7 +220,7 @@ func TestChrootLeavesNoTrace(t *testing.T) {
 				if err != nil || exit != 0 || !strings.HasSuffix(stdout, "left "+fakeKernel+"\n") || !strings.Contains(stdout, "nameserver") {
 					t.Errorf("got status %d, %v, output %q", exit, err, stdout)
 				}
-			} else if _, err := sandbox.Chroot(t.Context(), sandbox.ChrootSpec{Tree: tree, Command: []string{"sh"}}); err != nil {
+			} else if _, err := sandbox.Chroot(t.Context(), sandbox.ChrootSpec{ImageDir: tree, Command: []string{"sh"}}); err != nil {
 				t.Error(err)
 			}
 			if diff := cmp.Diff(before, imagetest.Look(t, tree)); diff != "" {
@@ -234,7 +234,7 @@ func TestChrootLeavesNoTrace(t *testing.T) {
 			}
 		})
 	}
-	// Changes of the command stay in the tree, with the times of the directories.
+	// Changes of the command stay in the image directory, with the times of the directories.
 	tree := smallTree(t)
 	_, _, _, err := inTree(t, tree, "", "sh", "-c", "echo x >/etc/new; echo x >/tmp/new")
 	must(t, err)
@@ -251,7 +251,7 @@ func TestChrootLeavesNoTrace(t *testing.T) {
 	}
 }
 
-// processesIn lists the processes with the tree as root.
+// processesIn lists the processes with the image directory as root.
 func processesIn(t *testing.T, tree string) (pids []string) {
 	t.Helper()
 	roots, err := filepath.Glob("/proc/[0-9]*/root")
@@ -264,7 +264,7 @@ func processesIn(t *testing.T, tree string) (pids []string) {
 	return pids
 }
 
-// visitor is a process in a tree. The process ends when stdin is closed.
+// visitor is a process in an image directory. The process ends when stdin is closed.
 type visitor struct {
 	cmd   *exec.Cmd
 	stdin io.Closer
@@ -295,7 +295,7 @@ func TestChrootIsExclusive(t *testing.T) {
 	}
 	hostname, err := os.Hostname()
 	must(t, err)
-	if locked.PID != v.cmd.Process.Pid || locked.User != "alice" || locked.Host != hostname || locked.Tree != tree ||
+	if locked.PID != v.cmd.Process.Pid || locked.User != "alice" || locked.Host != hostname || locked.ImageDir != tree ||
 		locked.Since.Before(start) || locked.Since.After(time.Now()) {
 		t.Errorf("the holder is %+v", locked)
 	}
@@ -329,7 +329,7 @@ func TestChrootAfterKilledChroot(t *testing.T) {
 	}
 }
 
-// Many processes try to enter the tree. At any time at most one must be inside.
+// Many processes try to enter the image directory. At any time at most one must be inside.
 func TestChrootLockIsSafe(t *testing.T) {
 	tree := smallTree(t)
 	var all sync.WaitGroup
@@ -338,7 +338,7 @@ func TestChrootLockIsSafe(t *testing.T) {
 	for range 4 {
 		all.Go(func() {
 			for range 10 {
-				exit, err := sandbox.Chroot(t.Context(), sandbox.ChrootSpec{Tree: tree, Command: []string{"sh", "-c", "set -C; echo >/tmp/mark && busybox rm /tmp/mark"}})
+				exit, err := sandbox.Chroot(t.Context(), sandbox.ChrootSpec{ImageDir: tree, Command: []string{"sh", "-c", "set -C; echo >/tmp/mark && busybox rm /tmp/mark"}})
 				if _, ok := errors.AsType[*sandbox.LockedError](err); ok {
 					continue
 				}
@@ -365,7 +365,7 @@ func TestChrootEndsWithItsContext(t *testing.T) {
 	defer cancel(nil)
 	var out bytes.Buffer
 	exit, err := sandbox.Chroot(ctx, sandbox.ChrootSpec{
-		Tree: tree, Command: []string{"sh", "-c", "trap 'echo bye; exit' TERM; echo here; while :; do sleep 0.05; done"},
+		ImageDir: tree, Command: []string{"sh", "-c", "trap 'echo bye; exit' TERM; echo here; while :; do sleep 0.05; done"},
 		Stdout: imagetest.WriterFunc(func(p []byte) (int, error) { cancel(stop); return out.Write(p) }),
 	})
 	if exit != 125 || !errors.Is(err, stop) || out.String() != "here\nbye\n" {
@@ -414,7 +414,7 @@ func TestChrootWarns(t *testing.T) {
 	run(t, "rm", "-r", filepath.Join(tree, "sys"), filepath.Join(tree, "run"), filepath.Join(tree, "etc"))
 	var warnings []string
 	exit, err := sandbox.Chroot(t.Context(), sandbox.ChrootSpec{
-		Tree: tree, Command: []string{"uname"}, Warn: func(message string) { warnings = append(warnings, message) },
+		ImageDir: tree, Command: []string{"uname"}, Warn: func(message string) { warnings = append(warnings, message) },
 	})
 	want := []string{
 		"the image has no directory for /etc/resolv.conf: DNS may not work",

@@ -33,7 +33,7 @@ func runChroot(text []byte, args []string, warn func(string)) (exitCode int, err
 	}
 	signals := notifySignals()
 	child, err := os.StartProcess(job.Path, args, &os.ProcAttr{
-		Dir: "/", Files: []*os.File{os.Stdin, os.Stdout, os.Stderr}, Sys: &syscall.SysProcAttr{Chroot: job.Tree},
+		Dir: "/", Files: []*os.File{os.Stdin, os.Stdout, os.Stderr}, Sys: &syscall.SysProcAttr{Chroot: job.ImageDir},
 	})
 	switch {
 	case errors.Is(err, unix.ENOENT):
@@ -91,7 +91,7 @@ func (job *chrootJob) mount(warn func(string)) error {
 		{"/dev", "dev", "", unix.MS_BIND | unix.MS_REC, ""}, // with the /dev/pts of the terminal
 		{"tmpfs", "run", "tmpfs", unix.MS_NOSUID | unix.MS_NODEV, "mode=755"},
 	} {
-		dir, err := securejoin.SecureJoin(job.Tree, m.dir)
+		dir, err := securejoin.SecureJoin(job.ImageDir, m.dir)
 		if err == nil {
 			err = unix.Mount(m.from, dir, m.kind, m.flags, m.options)
 		}
@@ -116,7 +116,7 @@ func privateMounts() error {
 	return nil
 }
 
-// mountResolv makes this machine's resolv.conf available in the tree, read-only.
+// mountResolv makes this machine's resolv.conf available in the image directory, read-only.
 func (job *chrootJob) mountResolv() error {
 	const host = "/etc/resolv.conf"
 	if job.Resolv == "" {

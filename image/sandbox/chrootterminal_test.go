@@ -84,7 +84,7 @@ func (term *terminal) send(keys string) {
 	must(term.t, err)
 }
 
-// The test uses a shell in a Debian tree as a person does: prompt, job control, Ctrl-C, Ctrl-Z and exit status.
+// The test uses a shell in a Debian image directory as a person does: prompt, job control, Ctrl-C, Ctrl-Z and exit status.
 // At the end the terminal must belong to the caller again.
 func TestChrootOnATerminal(t *testing.T) {
 	base, kernel := imagetest.DebianTree(t)
@@ -136,13 +136,13 @@ func TestChrootOnATerminal(t *testing.T) {
 	}
 }
 
-// ownInitrd builds the tree's own initrd as the package of a kernel does. Without a version on the command line
+// ownInitrd builds the image directory's own initrd as the package of a kernel does. Without a version on the command line
 // dracut uses uname.
 func ownInitrd(t *testing.T, tree, kernel string) {
 	t.Helper()
 	var said bytes.Buffer
 	exit, err := sandbox.Chroot(t.Context(), sandbox.ChrootSpec{
-		Tree: tree, KernelVersion: kernel, Command: []string{"dracut", "--no-hostonly", "--no-kernel", "--no-compress", "--modules", "bash base"},
+		ImageDir: tree, KernelVersion: kernel, Command: []string{"dracut", "--no-hostonly", "--no-kernel", "--no-compress", "--modules", "bash base"},
 		Stdout: &said, Stderr: &said,
 	})
 	if err != nil || exit != 0 {
@@ -155,7 +155,7 @@ func ownInitrd(t *testing.T, tree, kernel string) {
 	}
 }
 
-// Ctrl-C ends a command without a shell, and no files are left in the tree.
+// Ctrl-C ends a command without a shell, and no files are left in the image directory.
 func TestChrootCtrlC(t *testing.T) {
 	tree := smallTree(t)
 	exe, err := os.Executable()

@@ -11,10 +11,10 @@ import (
 // EmulatorAdvice says how a machine can run the programs of another architecture.
 const EmulatorAdvice = "install qemu-user-static on this machine"
 
-// emulatorEnv returns the environment for the emulator of an arm64 tree. The default processor of QEMU has pointer authentication,
+// emulatorEnv returns the environment for the emulator of an arm64 image directory. The default processor of QEMU has pointer authentication,
 // which makes the programs of new distributions several times slower.
-func emulatorEnv(tree string) []string {
-	shell, ok := FileIn(tree, "bin/sh")
+func emulatorEnv(imageDir string) []string {
+	shell, ok := FileIn(imageDir, "bin/sh")
 	if !ok {
 		return nil
 	}

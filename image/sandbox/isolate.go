@@ -24,15 +24,15 @@ const BuildPath = "/usr/sbin:/usr/bin:/sbin:/bin"
 // Isolated runs a command of an image isolated from this machine, because the head does not trust the
 // author of an image.
 //
-// The command has its own PID, mount, network, IPC and UTS namespaces. The root is an overlay over the tree,
+// The command has its own PID, mount, network, IPC and UTS namespaces. The root is an overlay over the image directory,
 // and no further file system of this machine is mounted. The command runs as root, because dracut needs root,
 // but only with buildCapabilities, and cannot gain more. Only the device files in /dev work.
 type Isolated struct {
-	Tree  string   // the lower directory of the overlay
-	Work  string   // gets the directories upper, with everything that the command writes, work and merged
-	Empty []string // directories of the tree that are empty and read-only for the command
-	Env   []string // further environment variables
-	// Observer, if not nil, learns what the command reads. The tree must have no mounts.
+	ImageDir string   // the lower directory of the overlay
+	Work     string   // gets the directories upper, with everything that the command writes, work and merged
+	Empty    []string // directories of the image directory that are empty and read-only for the command
+	Env      []string // further environment variables
+	// Observer, if not nil, learns what the command reads. The image directory must have no mounts.
 	Observer Observer `json:"-"`
 	// Stderr, if not nil, gets the messages of the command, which are otherwise a part of its output.
 	Stderr io.Writer `json:"-"`
@@ -51,12 +51,12 @@ var buildCapabilities = []uintptr{
 	unix.CAP_CHOWN, unix.CAP_DAC_OVERRIDE, unix.CAP_FOWNER, unix.CAP_FSETID, unix.CAP_MKNOD, unix.CAP_SETFCAP, unix.CAP_SYS_CHROOT,
 }
 
-// Run runs a command and waits for the end. command has an absolute path in the tree and arguments. The output
+// Run runs a command and waits for the end. command has an absolute path in the image directory and arguments. The output
 // goes to out. When ctx or this process ends, the kernel kills all processes of the command and removes the
 // mounts.
 func (c Isolated) Run(ctx context.Context, out io.Writer, command ...string) error {
 	cmd := exec.CommandContext(ctx, "/proc/self/exe")
-	cmd.Env = append([]string{"PATH=" + BuildPath, "HOME=/root", "LC_ALL=C", "TERM=dumb"}, slices.Concat(emulatorEnv(c.Tree), c.Env)...)
+	cmd.Env = append([]string{"PATH=" + BuildPath, "HOME=/root", "LC_ALL=C", "TERM=dumb"}, slices.Concat(emulatorEnv(c.ImageDir), c.Env)...)
 	cmd.Stdout, cmd.Stderr = out, out
 	if c.Stderr != nil {
 		cmd.Stderr = c.Stderr
@@ -67,7 +67,7 @@ func (c Isolated) Run(ctx context.Context, out io.Writer, command ...string) err
 	}
 	job := isolatedJob{Isolated: c, Observed: c.Observer != nil}
 	if job.Observed {
-		layer, err := observe(c.Tree, c.Observer)
+		layer, err := observe(c.ImageDir, c.Observer)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrNotObserved, err)
 		}
@@ -113,7 +113,7 @@ func runIsolated(job []byte, command []string, _ func(string)) (exitCode int, er
 }
 
 // withholdFiles gives the command only stdin, stdout and stderr. The agent can have inherited other open files from the program that
-// has started it, and an open directory would lead out of the tree. close_range(2) would need Linux 5.11.
+// has started it, and an open directory would lead out of the image directory. close_range(2) would need Linux 5.11.
 func withholdFiles() error {
 	open, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
@@ -167,7 +167,7 @@ func (c isolatedJob) mount() error {
 		return err
 	}
 	merged, upper := filepath.Join(c.Work, "merged"), filepath.Join(c.Work, "upper")
-	// The upper directory has these directories, so a link in the tree cannot redirect a mount.
+	// The upper directory has these directories, so a link in the image directory cannot redirect a mount.
 	for _, dir := range slices.Concat([]string{"proc", "sys", "dev", "run"}, c.Empty) {
 		if err := os.MkdirAll(filepath.Join(upper, dir), 0o755); err != nil {
 			return err
@@ -199,13 +199,13 @@ func (c isolatedJob) mount() error {
 }
 
 func (c isolatedJob) mountOverlay(upper, merged string) error {
-	lower := []string{c.Tree}
+	lower := []string{c.ImageDir}
 	if c.Observed {
 		layer := filepath.Join(c.Work, "observer")
 		if err := attachObserver(layer); err != nil {
 			return err
 		}
-		lower = []string{layer, c.Tree}
+		lower = []string{layer, c.ImageDir}
 	}
 	// The options of an overlay have paths of descriptors, because they do not allow ':' and ',' in paths.
 	var fds []string

@@ -50,7 +50,7 @@ func TestImageProgramsAreIsolated(t *testing.T) {
 		echo kept >/etc/written`
 	work := t.TempDir()
 	var said bytes.Buffer
-	err = sandbox.Isolated{Tree: tree, Work: work}.Run(t.Context(), &said, "/bin/sh", "-c", attacks, "sh", secret,
+	err = sandbox.Isolated{ImageDir: tree, Work: work}.Run(t.Context(), &said, "/bin/sh", "-c", attacks, "sh", secret,
 		strconv.Itoa(int(unix.Major(st.Dev))), strconv.Itoa(int(unix.Minor(st.Dev))), strconv.Itoa(os.Getpid()), strconv.Itoa(inherited))
 	t.Logf("%s", said.String())
 	if err != nil {

@@ -12,13 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// LockedError is returned by [Chroot] and [LockTree] if another process uses the tree.
+// LockedError is returned by [Chroot] and [LockImageDir] if another process uses the image directory.
 type LockedError struct {
-	Tree  string    `json:"-"`
-	PID   int       `json:"pid"`   // of the process with the lock; 0: unknown
-	User  string    `json:"user"`  // who runs the process
-	Host  string    `json:"host"`  // of the process, as the tree may be on a shared file system
-	Since time.Time `json:"since"` // when the process locked the tree
+	ImageDir string    `json:"-"`
+	PID      int       `json:"pid"`   // of the process with the lock; 0: unknown
+	User     string    `json:"user"`  // who runs the process
+	Host     string    `json:"host"`  // of the process, as the image directory may be on a shared file system
+	Since    time.Time `json:"since"` // when the process locked the image directory
 }
 
 func (e *LockedError) Error() string {
@@ -29,18 +29,18 @@ func (e *LockedError) Error() string {
 		e.User, e.Since.Local().Format(time.DateTime), e.PID, e.Host)
 }
 
-// LockTree locks a tree until the returned file is closed or the process ends. The lock file is beside the
-// tree, so Pack does not pack the lock file, and is never removed. The content describes the process with the
+// LockImageDir locks an image directory until the returned file is closed or the process ends. The lock file is beside the
+// image directory, so no build packs the lock file, and is never removed. The content describes the process with the
 // lock.
-func LockTree(tree, user string) (*os.File, error) {
-	name := filepath.Join(filepath.Dir(tree), "."+filepath.Base(tree)+".lock")
+func LockImageDir(imageDir, user string) (*os.File, error) {
+	name := filepath.Join(filepath.Dir(imageDir), "."+filepath.Base(imageDir)+".lock")
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("lock the image directory: %w", err)
 	}
 	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
-		locked := &LockedError{Tree: tree}
+		locked := &LockedError{ImageDir: imageDir}
 		_ = json.NewDecoder(f).Decode(locked) // the process may not have written the file yet
 		return nil, errors.Join(locked, f.Close())
 	}

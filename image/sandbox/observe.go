@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Observer learns what an isolated command reads from its tree, before the command does. Paths start with a slash at the root
-// of the tree, and lead through no symbolic link.
+// Observer learns what an isolated command reads from its image directory, before the command does. Paths start with a slash at the root
+// of the image directory, and lead through no symbolic link.
 type Observer interface {
 	Lookup(name string) // also for a name that does not exist
 	List(dir string)
@@ -27,13 +27,13 @@ type Observer interface {
 // ErrNotObserved means that a command with an [Observer] has not started. It may start without one.
 var ErrNotObserved = errors.New("FUSE has failed")
 
-// observedDir is a directory of a FUSE file system that has the directories of the tree, but no files. It is a layer of the overlay
-// above the tree, so the kernel asks it for each name first. The kernel caches the answers, and reads the files from the tree
+// observedDir is a directory of a FUSE file system that has the directories of the image directory, but no files. It is a layer of the overlay
+// above the image directory, so the kernel asks it for each name first. The kernel caches the answers, and reads the files from the image directory
 // itself. So the command runs at nearly its full speed, and may be any program, also an emulated one.
 type observedDir struct {
 	fs.Inode
-	tree, name string
-	observer   Observer
+	imageDir, name string
+	observer       Observer
 }
 
 var (
@@ -43,7 +43,7 @@ var (
 )
 
 func (d *observedDir) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
-	child := &observedDir{tree: d.tree, name: path.Join(d.name, name), observer: d.observer}
+	child := &observedDir{imageDir: d.imageDir, name: path.Join(d.name, name), observer: d.observer}
 	d.observer.Lookup(child.name)
 	if errno := child.stat(&out.Attr); errno != 0 {
 		return nil, errno
@@ -60,11 +60,11 @@ func (d *observedDir) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.Attr
 	return d.stat(&out.Attr)
 }
 
-// stat copies the attributes from the tree, because the command sees those of the highest layer.
+// stat copies the attributes from the image directory, because the command sees those of the highest layer.
 func (d *observedDir) stat(out *fuse.Attr) syscall.Errno {
 	var st syscall.Stat_t
-	if syscall.Lstat(d.tree+d.name, &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFDIR {
-		return unix.ENOENT // the kernel continues with the tree
+	if syscall.Lstat(d.imageDir+d.name, &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFDIR {
+		return unix.ENOENT // the kernel continues with the image directory
 	}
 	out.FromStat(&st)
 	return 0
@@ -72,7 +72,7 @@ func (d *observedDir) stat(out *fuse.Attr) syscall.Errno {
 
 // observe serves the layer of observedDir, and returns a mount that is attached nowhere. The server ends when the file is
 // closed and the command has ended. So nothing stays mounted on this machine, also after kill -9.
-func observe(tree string, observer Observer) (*os.File, error) {
+func observe(imageDir string, observer Observer) (*os.File, error) {
 	device, err := unix.Open("/dev/fuse", unix.O_RDWR|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, fmt.Errorf("open /dev/fuse: %w", err)
@@ -87,7 +87,7 @@ func observe(tree string, observer Observer) (*os.File, error) {
 		DisableXAttrs: true, DisableReadDirPlus: true, DisabledCapabilities: fuse.CAP_PASSTHROUGH,
 		Logger: log.New(io.Discard, "", 0), // has only messages about killed commands
 	}
-	root := &observedDir{tree: tree, name: "/", observer: observer}
+	root := &observedDir{imageDir: imageDir, name: "/", observer: observer}
 	server, err := fuse.NewServer(fs.NewNodeFS(root, options), "/dev/fd/"+strconv.Itoa(device), &options.MountOptions) // closes device
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("serve a FUSE file system: %w", err), mount.Close())

@@ -24,8 +24,8 @@ func TestObserver(t *testing.T) {
 		stat -c '%n %a %u %g %Y' /root /var/tmp /var/mail /bin; echo new >/var/tmp/file; cat /var/tmp/file; ls /proc/self/fd`
 	var plain, observed strings.Builder
 	var o observer
-	must(t, sandbox.Isolated{Tree: tree, Work: t.TempDir()}.Run(t.Context(), &plain, "/bin/sh", "-c", script))
-	must(t, sandbox.Isolated{Tree: tree, Work: t.TempDir(), Observer: &o}.Run(t.Context(), &observed, "/bin/sh", "-c", script))
+	must(t, sandbox.Isolated{ImageDir: tree, Work: t.TempDir()}.Run(t.Context(), &plain, "/bin/sh", "-c", script))
+	must(t, sandbox.Isolated{ImageDir: tree, Work: t.TempDir(), Observer: &o}.Run(t.Context(), &observed, "/bin/sh", "-c", script))
 	if plain.String() != observed.String() {
 		t.Errorf("with an observer, the command sees\n%s\ninstead of\n%s", &observed, &plain)
 	}

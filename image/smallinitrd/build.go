@@ -27,7 +27,7 @@ const (
 
 // Spec describes an initrd for [Build] or [BuildPlain].
 type Spec struct {
-	Tree          string // the tree of the image, which is not changed
+	ImageDir      string // the image directory, which is not changed
 	KernelVersion string
 	CA            string // PEM certificates that luna-install trusts, in addition to the authorities in the image
 	Zstd          bool   // the kernel can decompress an initrd with zstd
@@ -35,11 +35,13 @@ type Spec struct {
 	OmitDrivers []string
 	// AddDrivers are further kernel modules for [BuildPlain]: names, aliases, or directories such as "=drivers/net".
 	AddDrivers []string
-	// Observer, if not nil, learns what the build reads from the tree.
+	// Observer, if not nil, learns what the build reads from the image directory.
 	Observer kmod.Observer
 }
 
-func (spec Spec) tree() kmod.Tree { return kmod.Tree{Dir: spec.Tree, Observer: spec.Observer} }
+func (spec Spec) imageDir() kmod.ImageDir {
+	return kmod.ImageDir{Dir: spec.ImageDir, Observer: spec.Observer}
+}
 
 // builder selects the files of an initrd.
 type builder struct {
@@ -61,7 +63,7 @@ func newBuilder(spec Spec) (_ *builder, err error) {
 		}
 		b.omit = append(b.omit, pattern)
 	}
-	b.kernel, err = kmod.Open(spec.tree(), spec.KernelVersion)
+	b.kernel, err = kmod.Open(spec.imageDir(), spec.KernelVersion)
 	return b, err
 }
 
@@ -108,7 +110,7 @@ type zipBuilder struct {
 // Build writes the small initrd of an image to w. The same specification results in the same bytes.
 func Build(spec Spec, w io.Writer) error {
 	const names = "etc/udev/rules.d/70-persistent-net.rules"
-	if rules, _ := spec.tree().ReadFile(names); len(rules) > 0 {
+	if rules, _ := spec.imageDir().ReadFile(names); len(rules) > 0 {
 		return fmt.Errorf("/%s of the image renames interfaces", names)
 	}
 	b, err := newBuilder(spec)
@@ -255,7 +257,7 @@ func (b *builder) base() (*archive, error) {
 	a.add("etc/initrd-release", cpio.TypeReg|0o644, []byte("NAME=Luna\n"))
 	a.add("etc/luna/ca.pem", cpio.TypeReg|0o644, []byte(b.CA))
 	for _, file := range []string{"etc/pki/tls/certs/ca-bundle.crt", "etc/ssl/certs/ca-certificates.crt"} {
-		if content, err := b.tree().ReadFile(file); err == nil {
+		if content, err := b.imageDir().ReadFile(file); err == nil {
 			a.add(file, cpio.TypeReg|0o644, content)
 		}
 	}

@@ -89,7 +89,7 @@ func testModules() map[string][]string {
 	}
 }
 
-// testTree creates a tree with modules and their index files, and with further files. A module outside of kernel/ replaces the
+// testTree creates an image directory with modules and their index files, and with further files. A module outside of kernel/ replaces the
 // module with the same name.
 func testTree(t *testing.T, l layout, modules map[string][]string, files map[string]string) Spec {
 	t.Helper()
@@ -127,7 +127,7 @@ func testTree(t *testing.T, l layout, modules map[string][]string, files map[str
 	}
 	maps.Copy(all, files)
 	imagetest.Write(t, tree, all)
-	return Spec{Tree: tree, KernelVersion: l.version, CA: "ca"}
+	return Spec{ImageDir: tree, KernelVersion: l.version, CA: "ca"}
 }
 
 // build returns the result of a builder, and checks that a second build has the same result.
@@ -256,8 +256,8 @@ func TestVendorDrivers(t *testing.T) {
 		"extra/gpu.ko":               {pci("ACDE", "00000002")},
 	})
 	spec := testTree(t, debian, modules, map[string]string{"usr/lib/firmware/ofed.bin": "vendor"})
-	link := filepath.Join(spec.Tree, "usr/lib/modules/6.1/weak-updates/igb/igb.ko")
-	must(t, errors.Join(os.Rename(link, filepath.Join(spec.Tree, "igb.ko")), os.Symlink("/igb.ko", link)))
+	link := filepath.Join(spec.ImageDir, "usr/lib/modules/6.1/weak-updates/igb/igb.ko")
+	must(t, errors.Join(os.Rename(link, filepath.Join(spec.ImageDir, "igb.ko")), os.Symlink("/igb.ko", link)))
 	checkCards(t, build(t, Build, spec), map[string]string{
 		mlx5Card: "mlx5_core mlx_compat ofed.bin=vendor", igbCard: "igb", "01:ac:de:00:01": "acme", "01:ac:de:00:02": "",
 	})
@@ -438,8 +438,8 @@ func TestLayoutsOfDistributions(t *testing.T) {
 				}
 			}
 			spec := testTree(t, l, modules, files)
-			kernels, err := initrd.Kernels(spec.Tree)
-			if err != nil || len(kernels) != 1 || kernels[0].Image != filepath.Join(spec.Tree, l.kernel) {
+			kernels, err := initrd.Kernels(spec.ImageDir)
+			if err != nil || len(kernels) != 1 || kernels[0].Image != filepath.Join(spec.ImageDir, l.kernel) {
 				t.Fatalf("kernels: %v, %v", kernels, err)
 			}
 			small := build(t, Build, spec)

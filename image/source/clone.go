@@ -14,8 +14,8 @@ import (
 	"github.com/clustervision/luna/internal/atomicfile"
 )
 
-// Clone copies the tree from to the path to, which must not exist or be an empty directory. A clone has the same content as
-// an artifact of the tree: see package artifact. On XFS and Btrfs a clone shares the blocks of the tree, and takes
+// Clone copies the image directory from to the path to, which must not exist or be an empty directory. A clone has the same content as
+// an artifact of the image directory: see package artifact. On XFS and Btrfs a clone shares the blocks of the image directory, and takes
 // neither time nor space. progress may be nil.
 //
 // Clone copies to a hidden directory beside to, writes the data to disk and renames the directory. So to is complete or
@@ -32,12 +32,12 @@ func clone(ctx context.Context, from, to string, progress artifact.Progress) err
 	if err != nil {
 		return err
 	}
-	lock, err := sandbox.LockTree(to, "")
+	lock, err := sandbox.LockImageDir(to, "")
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
-	if err := WriteOrigin(to, nil); err != nil { // of an earlier tree at this path
+	if err := WriteOrigin(to, nil); err != nil { // of an earlier image directory at this path
 		return err
 	}
 	draft := filepath.Join(filepath.Dir(to), "."+filepath.Base(to)+".cloning")

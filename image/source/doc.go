@@ -1,3 +1,3 @@
-// Package source creates the tree of an image. [Clone] copies another tree, and [Grab] copies a running host with rsync.
-// [Replace] exchanges a tree for a new one that the caller fills.
+// Package source creates the image directory of an image. [Clone] copies another image directory, and [Grab] copies a running host with rsync.
+// [Replace] exchanges an image directory for a new one that the caller fills.
 package source

@@ -41,13 +41,13 @@ var DefaultGrabExclude string
 type GrabSpec struct {
 	// Host is a name or address. root must be able to log in as root with an SSH key.
 	Host string
-	// Tree is the target, an existing directory.
-	Tree string
+	// ImageDir is the target, an existing directory.
+	ImageDir string
 	// Filesystems are mount points on the host, such as "/" and "/boot". File systems mounted below them are
 	// not copied unless they are in the list too.
 	Filesystems []string
 	// Exclude is a list for rsync's option --exclude-from. A pattern with a leading slash starts at the root of
-	// the host, for every file system. Excluded files in the tree are not changed.
+	// the host, for every file system. Excluded files in the image directory are not changed.
 	Exclude string
 	// Never are files and directories of the host that are always excluded.
 	Never []string
@@ -62,22 +62,22 @@ type GrabSpec struct {
 	Log io.Writer
 }
 
-// Grab copies the system of a running host into a tree with rsync over ssh: content, numeric owners, hard
-// links, ACLs and extended attributes. Files that do not exist on the host are removed from the tree, except
+// Grab copies the system of a running host into an image directory with rsync over ssh: content, numeric owners, hard
+// links, ACLs and extended attributes. Files that do not exist on the host are removed from the image directory, except
 // excluded files. rsync must be installed on both machines.
 //
 // The host key is checked against the known hosts of the user. The key of a new host is accepted and stored.
 // ssh cannot ask for a password, so the login needs a key.
 //
 // If files are removed on the host during the copy, Grab writes a warning to Log. After any other error the
-// tree may have old and new files: run Grab again before you pack the tree.
+// image directory may have old and new files: run Grab again before you build the image directory.
 func Grab(ctx context.Context, spec GrabSpec) error {
 	if err := spec.check(); err != nil {
 		return fmt.Errorf("grab host '%s': %w", spec.Host, err)
 	}
 	for _, fs := range spec.Filesystems {
 		if err := spec.rsync(ctx, fs, spec.arguments(fs)); err != nil {
-			return fmt.Errorf("grab %s of host '%s' into %s: %w", fs, spec.Host, spec.Tree, err)
+			return fmt.Errorf("grab %s of host '%s' into %s: %w", fs, spec.Host, spec.ImageDir, err)
 		}
 	}
 	return nil
@@ -95,17 +95,17 @@ func (spec *GrabSpec) check() error {
 	if !grabHost.MatchString(spec.Host) {
 		return errors.New("not a host name or address")
 	}
-	tree, err := filepath.EvalSymlinks(spec.Tree)
+	imageDir, err := filepath.EvalSymlinks(spec.ImageDir)
 	if err != nil {
 		return fmt.Errorf("the image directory: %w", err)
 	}
 	var st, root unix.Stat_t
-	if err := errors.Join(unix.Stat(tree, &st), unix.Stat("/", &root)); err != nil {
+	if err := errors.Join(unix.Stat(imageDir, &st), unix.Stat("/", &root)); err != nil {
 		return fmt.Errorf("the image directory: %w", err)
 	}
 	switch {
-	case st.Mode&unix.S_IFMT != unix.S_IFDIR || !filepath.IsAbs(tree):
-		return fmt.Errorf("the image path '%s' is not the absolute path of a directory", spec.Tree)
+	case st.Mode&unix.S_IFMT != unix.S_IFDIR || !filepath.IsAbs(imageDir):
+		return fmt.Errorf("the image path '%s' is not the absolute path of a directory", spec.ImageDir)
 	case st.Ino == root.Ino && st.Dev == root.Dev:
 		return errors.New("the image directory is '/': this would overwrite the system of this machine")
 	case slices.ContainsFunc(strings.Split(spec.Exclude, "\n"), func(l string) bool { return strings.TrimSpace(l) == "!" }):
@@ -113,7 +113,7 @@ func (spec *GrabSpec) check() error {
 	case len(spec.Filesystems) == 0:
 		return errors.New("no file systems: add some, such as / and /boot")
 	}
-	spec.Tree = tree
+	spec.ImageDir = imageDir
 	spec.Filesystems = slices.Clone(spec.Filesystems)
 	for i, fs := range spec.Filesystems {
 		if !path.IsAbs(fs) || strings.ContainsFunc(fs, func(r rune) bool { return r < ' ' || strings.ContainsRune(`*?[]\`, r) }) {
@@ -179,10 +179,10 @@ func (spec *GrabSpec) arguments(fs string) []string {
 		"-axzHAX", "--delete",
 		"--numeric-ids", // the users of the host are not the users of this machine
 		"--sparse",
-		"--relative",       // patterns start at the root of the host, and rsync does not follow links in the tree
+		"--relative",       // patterns start at the root of the host, and rsync does not follow links in the image directory
 		"--protect-args",   // the paths are not parsed by a shell on the host
 		"-e", spec.shell(), // the command line of ssh
-		"--exclude=" + literal(spec.Tree), // a head that grabs itself would copy the tree into the tree forever
+		"--exclude=" + literal(spec.ImageDir), // a head that grabs itself would copy the image directory into the image directory forever
 	}
 	for _, dir := range spec.Never {
 		args = append(args, "--exclude="+literal(filepath.Clean(dir)), "--exclude="+literal(filepath.Clean(dir))+"/**")
@@ -193,7 +193,7 @@ func (spec *GrabSpec) arguments(fs string) []string {
 	if spec.DryRun {
 		args = append(args, "-n")
 	}
-	// Otherwise the copy of / would remove the content of the tree's /boot.
+	// Otherwise the copy of / would remove the content of the image directory's /boot.
 	for _, other := range spec.Filesystems {
 		if other != fs && strings.HasPrefix(other, strings.TrimSuffix(fs, "/")+"/") {
 			args = append(args, "--exclude="+other+"/*")
@@ -204,7 +204,7 @@ func (spec *GrabSpec) arguments(fs string) []string {
 		host = "[" + host + "]"
 	}
 	from := "root@" + host + ":" + strings.TrimSuffix(fs, "/") + "/"
-	return append(args, "--exclude-from=-", "--", from, spec.Tree+"/")
+	return append(args, "--exclude-from=-", "--", from, spec.ImageDir+"/")
 }
 
 // literal returns an rsync pattern for exactly one path. In a pattern without wildcards rsync takes a backslash

@@ -112,7 +112,7 @@ func listen(t *testing.T, config string) int {
 
 func (h *runningHost) spec(tree string) source.GrabSpec {
 	return source.GrabSpec{
-		Host: "127.0.0.1", Tree: tree, Filesystems: []string{"/", "/boot"}, Exclude: source.DefaultGrabExclude, SSH: h.ssh,
+		Host: "127.0.0.1", ImageDir: tree, Filesystems: []string{"/", "/boot"}, Exclude: source.DefaultGrabExclude, SSH: h.ssh,
 	}
 }
 
@@ -139,7 +139,7 @@ func TestGrab(t *testing.T) {
 		must(t, os.MkdirAll(filepath.Dir(filepath.Join(tree, rel)), 0o755))
 		must(t, os.WriteFile(filepath.Join(tree, rel), []byte("of the image"), 0o644))
 	}
-	// When a head grabs itself, the source contains the tree.
+	// When a head grabs itself, the source contains the image directory.
 	h.write(t, filepath.Join(tree, "etc/again"), "the tree that grows")
 
 	var log bytes.Buffer
@@ -194,7 +194,7 @@ func TestGrab(t *testing.T) {
 	}
 }
 
-// A link in the tree must not lead rsync out of the tree.
+// A link in the image directory must not lead rsync out of the image directory.
 func TestGrabStaysInTheTree(t *testing.T) {
 	h := startHost(t)
 	h.write(t, "boot/vmlinuz", "of the host")
@@ -217,10 +217,10 @@ func TestGrabNeverTakes(t *testing.T) {
 		spec := h.spec(t.TempDir())
 		spec.Never, spec.Filesystems, spec.Exclude = []string{"/var/lib/luna"}, []string{fs}, "+ /var/lib/luna/***\n"
 		err := source.Grab(t.Context(), spec)
-		if taken := run(t, "find", spec.Tree, "-path", "*/luna/*", "-type", "f"); taken != "" {
+		if taken := run(t, "find", spec.ImageDir, "-path", "*/luna/*", "-type", "f"); taken != "" {
 			t.Errorf("%s: copied %s", fs, taken)
 		}
-		if _, statErr := os.Stat(filepath.Join(spec.Tree, "var/lib/other/file")); !strings.Contains(fs, "luna") && (err != nil || statErr != nil) {
+		if _, statErr := os.Stat(filepath.Join(spec.ImageDir, "var/lib/other/file")); !strings.Contains(fs, "luna") && (err != nil || statErr != nil) {
 			t.Errorf("%s: other files are missing: %v, %v", fs, err, statErr)
 		}
 	}
@@ -257,9 +257,9 @@ func TestGrabErrors(t *testing.T) {
 		"a user":               {func(s *source.GrabSpec) { s.Host = "root@host" }, "not a host name or address"},
 		"words":                {func(s *source.GrabSpec) { s.Host = "a b" }, "not a host name or address"},
 		"nothing":              {func(s *source.GrabSpec) { s.Host = "" }, "not a host name or address"},
-		"no image directory":   {func(s *source.GrabSpec) { s.Tree = "/nonexistent" }, "the image directory: "},
-		"a file":               {func(s *source.GrabSpec) { s.Tree = "/etc/passwd" }, "the image path '/etc/passwd' is not the absolute path of a directory"},
-		"this machine":         {func(s *source.GrabSpec) { s.Tree = "/proc/self/root" }, "this would overwrite the system of this machine"},
+		"no image directory":   {func(s *source.GrabSpec) { s.ImageDir = "/nonexistent" }, "the image directory: "},
+		"a file":               {func(s *source.GrabSpec) { s.ImageDir = "/etc/passwd" }, "the image path '/etc/passwd' is not the absolute path of a directory"},
+		"this machine":         {func(s *source.GrabSpec) { s.ImageDir = "/proc/self/root" }, "this would overwrite the system of this machine"},
 		"no file system":       {func(s *source.GrabSpec) { s.Filesystems = nil }, "add some, such as / and /boot"},
 		"a relative one":       {func(s *source.GrabSpec) { s.Filesystems = []string{"boot"} }, "'boot' is not an absolute path"},
 		"a pattern":            {func(s *source.GrabSpec) { s.Filesystems = []string{"/b*"} }, "'/b*' is not an absolute path"},
@@ -299,7 +299,7 @@ func TestGrabExitStatus(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(dir, "rsync"), fmt.Appendf(nil, "#!/bin/sh\necho a warning >&2\necho the last word >&2\nexit %d\n", status), 0o755))
 		t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 		var log bytes.Buffer
-		err := source.Grab(t.Context(), source.GrabSpec{Host: "h", Tree: t.TempDir(), Filesystems: []string{"/"}, Log: &log})
+		err := source.Grab(t.Context(), source.GrabSpec{Host: "h", ImageDir: t.TempDir(), Filesystems: []string{"/"}, Log: &log})
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("status %d: got %v, want %q", status, err, want)
 		}
@@ -331,7 +331,7 @@ func TestGrabStops(t *testing.T) {
 		gone <- err
 	}()
 	port := strconv.Itoa(silent.Addr().(*net.TCPAddr).Port)
-	err = source.Grab(ctx, source.GrabSpec{Host: "127.0.0.1", Tree: t.TempDir(), Filesystems: []string{"/"}, SSH: []string{"-F", "none", "-p", port}})
+	err = source.Grab(ctx, source.GrabSpec{Host: "127.0.0.1", ImageDir: t.TempDir(), Filesystems: []string{"/"}, SSH: []string{"-F", "none", "-p", port}})
 	if !errors.Is(err, stop) {
 		t.Errorf("got %v, want %v", err, stop)
 	}

@@ -44,7 +44,7 @@ func grabLoaders(ctx context.Context, spec GrabSpec, files []string) error {
 	args := spec.arguments("/")
 	args = slices.Insert(args, slices.Index(args, "--"), "--no-one-file-system")
 	if err := spec.rsync(ctx, "boot loaders", args); err != nil {
-		return fmt.Errorf("grab the boot loaders of host '%s' into %s: %w", spec.Host, spec.Tree, err)
+		return fmt.Errorf("grab the boot loaders of host '%s' into %s: %w", spec.Host, spec.ImageDir, err)
 	}
 	return nil
 }

@@ -30,13 +30,13 @@ func TestGrabCopiesPackagedLoaders(t *testing.T) {
 		spec := h.spec(imagetest.Plant(t, "boot/efi/EFI/"+own))
 		change(&spec)
 		must(t, source.GrabWithout(t.Context(), spec, source.Secrets{Contents: [][]byte{[]byte(secretMark)}}, unexpected(t)))
-		if _, err := os.Stat(spec.Tree + "/etc/passwd"); err != nil && !spec.DryRun {
+		if _, err := os.Stat(spec.ImageDir + "/etc/passwd"); err != nil && !spec.DryRun {
 			t.Errorf("%s: %v", name, err)
 		}
-		got, err := filepath.Glob(spec.Tree + "/boot/efi/EFI/*/*")
+		got, err := filepath.Glob(spec.ImageDir + "/boot/efi/EFI/*/*")
 		must(t, err)
 		for i := range got {
-			got[i] = strings.TrimPrefix(got[i], spec.Tree+"/boot/efi/EFI/")
+			got[i] = strings.TrimPrefix(got[i], spec.ImageDir+"/boot/efi/EFI/")
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)

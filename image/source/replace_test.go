@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/test/imagetest"
 )
 
-// replaceWith replaces a tree with one that has a file with the name.
+// replaceWith replaces an image directory with one that has a file with the name.
 func replaceWith(t *testing.T, tree, name string, record func() error) error {
 	t.Helper()
 	r, err := Replace(t.Context(), tree, "")

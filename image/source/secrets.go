@@ -163,10 +163,10 @@ func (s *secretSearch) findCopies(ctx context.Context) error {
 	return err
 }
 
-// correctRecord removes the omitted files from the record in the tree. Otherwise a node with this image would take a file of the
+// correctRecord removes the omitted files from the record in the image directory. Otherwise a node with this image would take a file of the
 // image for a file of Luna, and could not restore it.
 func (s *secretSearch) correctRecord() error {
-	file, ok := sandbox.FileIn(s.spec.Tree, nodefiles.RecordPath)
+	file, ok := sandbox.FileIn(s.spec.ImageDir, nodefiles.RecordPath)
 	if !ok {
 		return nil
 	}
@@ -176,7 +176,7 @@ func (s *secretSearch) correctRecord() error {
 	}
 	corrected, err := nodefiles.WithoutFiles(text, s.paths)
 	if err != nil {
-		return fmt.Errorf("in the image directory %s, %w: grab again", s.spec.Tree, err)
+		return fmt.Errorf("in the image directory %s, %w: grab again", s.spec.ImageDir, err)
 	}
 	if bytes.Equal(text, corrected) {
 		return nil

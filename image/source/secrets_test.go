@@ -86,7 +86,7 @@ copy'; mv etc/linked opt/target; ln -s /opt/target etc/linked`)
 	plain := h.spec(t.TempDir())
 	plain.Never = secrets.Paths
 	must(t, source.Grab(t.Context(), plain))
-	if found := secretsIn(t, plain.Tree); len(found) != 15 {
+	if found := secretsIn(t, plain.ImageDir); len(found) != 15 {
 		t.Fatalf("the declared paths must hide no case, but a plain grab copies only %q", found)
 	}
 
@@ -97,22 +97,22 @@ copy'; mv etc/linked opt/target; ln -s /opt/target etc/linked`)
 	spec.Log = &log
 	spec.DryRun = true
 	must(t, source.GrabWithout(t.Context(), spec, secrets, unexpected(t)))
-	imagetest.OnlyIn(t, spec.Tree)
+	imagetest.OnlyIn(t, spec.ImageDir)
 	if !strings.Contains(log.String(), `secret file "/etc/hard"`) || strings.Contains(log.String(), "\netc/hard") {
 		t.Errorf("the dry run says:\n%s", &log)
 	}
 
 	spec.DryRun = false
-	imagetest.Write(t, spec.Tree, map[string]string{"etc/replaced": "of the image"})
+	imagetest.Write(t, spec.ImageDir, map[string]string{"etc/replaced": "of the image"})
 	must(t, source.GrabWithout(t.Context(), spec, secrets, unexpected(t)))
-	if found := secretsIn(t, spec.Tree); found != nil {
+	if found := secretsIn(t, spec.ImageDir); found != nil {
 		t.Errorf("the tree has %q", found)
 	}
-	run(t, "ls", spec.Tree+"/etc/public", spec.Tree+"/etc/empty")
+	run(t, "ls", spec.ImageDir+"/etc/public", spec.ImageDir+"/etc/empty")
 
-	install(t, spec.Tree, secretFile("/etc/replaced"))
-	install(t, spec.Tree)
-	if got := run(t, "cat", spec.Tree+"/etc/replaced"); got != "of the image" {
+	install(t, spec.ImageDir, secretFile("/etc/replaced"))
+	install(t, spec.ImageDir)
+	if got := run(t, "cat", spec.ImageDir+"/etc/replaced"); got != "of the image" {
 		t.Errorf("after the deletion of a secret, a node with the grabbed image has %q", got)
 	}
 }
@@ -125,7 +125,7 @@ func TestGrabOfHostWithoutRecord(t *testing.T) {
 		spec := h.spec(t.TempDir())
 		spec.Filesystems = []string{filesystem}
 		must(t, source.GrabWithout(t.Context(), spec, source.Secrets{Paths: []string{"/opt/now/etc/key"}}, unexpected(t)))
-		if found := secretsIn(t, spec.Tree); found != nil {
+		if found := secretsIn(t, spec.ImageDir); found != nil {
 			t.Errorf("%s: the tree has %q", filesystem, found)
 		}
 	}
@@ -149,6 +149,6 @@ func TestGrabStopsWhenUnsure(t *testing.T) {
 		if err := source.GrabWithout(t.Context(), spec, source.Secrets{}, unexpected(t)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", script, err, want)
 		}
-		imagetest.OnlyIn(t, spec.Tree)
+		imagetest.OnlyIn(t, spec.ImageDir)
 	}
 }

@@ -8,13 +8,13 @@ import (
 	"github.com/clustervision/luna/plan"
 )
 
-// This file finds the order that a refusal advises. It tries orders on the planning, so the advice is sufficient, and has no option
+// This file finds the request that a refusal advises. It tries requests on the planning, so the advice is sufficient, and has no option
 // that the installation can do without.
 
 // permissions are the options of luna node reinstall.
 type permissions struct {
 	adopt, wipe, others bool
-	erase               []string // sorted mount points of the node's own kept file systems; "": a name is unknown
+	erase               []string // sorted mount points of the node's own preserved file systems; "": a name is unknown
 }
 
 func (a *permissions) include(b permissions) {
@@ -49,23 +49,23 @@ type attempt struct {
 	rootSize int64
 }
 
-// with returns the attempt after a new order.
+// with returns the attempt after a new request.
 func (a attempt) with(given permissions) attempt {
-	_, done := withoutUsedOrder(a.plan, a.disks)
+	_, done := withoutUsedRequest(a.plan, a.disks)
 	a.plan = plan.Disks{
-		Sets: a.plan.Sets, Owner: a.plan.Owner, Used: a.plan.Used, Order: done + 1,
-		Adopt: given.adopt, Wipe: given.wipe, EraseOthers: given.others, EraseKept: slices.Contains(given.erase, ""), Erase: given.erase,
+		Sets: a.plan.Sets, Owner: a.plan.Owner, Used: a.plan.Used, Request: done + 1,
+		Adopt: given.adopt, Wipe: given.wipe, EraseOthers: given.others, ErasePreserved: slices.Contains(given.erase, ""), Erase: given.erase,
 	}
 	return a
 }
 
-// advise completes a refusal. The search begins with an order that permits nothing, because the pending order may be too wide, and
+// advise completes a refusal. The search begins with a reinstall request that permits nothing, because the pending request may be too wide, and
 // one permission can uncover a further reason.
 func (a attempt) advise(r *Refusal) {
 	if r.final {
 		return
 	}
-	p, _ := withoutUsedOrder(a.plan, a.disks)
+	p, _ := withoutUsedRequest(a.plan, a.disks)
 	isAdopted := func(d Disk) bool { return p.Adopt && d.others != nil && adopts(p, d, a.disks) }
 	r.permissions = permissions{adopt: slices.ContainsFunc(a.disks, isAdopted)}
 	r.causes = nil
@@ -89,7 +89,7 @@ func (a attempt) advise(r *Refusal) {
 	a.refuseWiderLoss(r)
 }
 
-// dropNeedless removes each erasure without which the installation works. One of two kept file systems may free enough space.
+// dropNeedless removes each erasure without which the installation works. One of two preserved file systems may free enough space.
 func (a attempt) dropNeedless(r *Refusal) {
 	for _, mount := range r.erase {
 		fewer := r.permissions
@@ -100,7 +100,7 @@ func (a attempt) dropNeedless(r *Refusal) {
 	}
 }
 
-// refuseWiderLoss withdraws the advice if it erases a kept partition of the node that is no cause of the refusal. --erase-kept
+// refuseWiderLoss withdraws the advice if it erases a preserved partition of the node that is no cause of the refusal. --erase-kept
 // applies to all disks.
 func (a attempt) refuseWiderLoss(r *Refusal) {
 	advised := a.with(r.permissions)
@@ -108,7 +108,7 @@ func (a attempt) refuseWiderLoss(r *Refusal) {
 	var lost []string
 	for _, t := range l.disks {
 		for _, part := range t.Partitions {
-			if isDeclaredKept(l.volumes, part) && erases(advised.plan, part.ID) && !slices.Contains(r.causes, place{t.Name, part.Number}) {
+			if isPreservedInLayout(l.volumes, part) && erases(advised.plan, part.ID) && !slices.Contains(r.causes, place{t.Name, part.Number}) {
 				lost = append(lost, fmt.Sprint(part.label().key, " on ", t.Name))
 			}
 		}

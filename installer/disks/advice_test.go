@@ -34,7 +34,7 @@ func byHand(p *Partition) {
 	}
 }
 
-var earlierSystem = record{order: 6, system: true}
+var earlierSystem = record{request: 6, system: true}
 
 func TestUsedDisks(t *testing.T) {
 	const (
@@ -64,7 +64,7 @@ func TestUsedDisks(t *testing.T) {
 		". To keep the data: luna node adopt n1. To permit this: luna node reinstall n1 --wipe --erase-others": other,
 	} {
 		p := declared(t, mirror)
-		p.Order = 7
+		p.Request = 7
 		_, err := Plan(p, disks, 0)
 		if r, ok := errors.AsType[*Refusal](err); !ok || r.Advice("n1") != want {
 			t.Errorf("%v lacks the advice %q", err, want)
@@ -129,11 +129,11 @@ func TestPartitionsAtTheEdges(t *testing.T) {
 	const edge = 34 * 512
 	disk := Disk{Name: "a", Size: 4 * mib, Sector: 512}
 	m := &memoryDisk{data: slices.Repeat([]byte{1}, int(disk.Size)), left: never}
-	kept := Partition{Number: 1, Start: edge, Size: disk.Size - 2*edge, Type: typeLinux, ID: newID(owner, "/x")}
+	preserved := Partition{Number: 1, Start: edge, Size: disk.Size - 2*edge, Type: typeLinux, ID: newID(owner, "/x")}
 	must(t, writeTable(m, disk, table{newID(owner, "table"), nil}))
-	copy(m.data[edge:], slices.Repeat([]byte{1}, int(kept.Size)))
-	must(t, writeTable(m, disk, table{newID(owner, "table"), []Partition{kept}}))
-	if slices.Contains(m.data[edge:][:kept.Size], 0) {
+	copy(m.data[edge:], slices.Repeat([]byte{1}, int(preserved.Size)))
+	must(t, writeTable(m, disk, table{newID(owner, "table"), []Partition{preserved}}))
+	if slices.Contains(m.data[edge:][:preserved.Size], 0) {
 		t.Error("the table overwrites the partition")
 	}
 	for _, at := range []int64{disk.Sector, disk.Size - disk.Sector} {

@@ -180,7 +180,7 @@ func (l *Layout) Commit() error {
 	return nil
 }
 
-// Finish records the installation and its order on the disks. From now on, only a later order replaces the installation.
+// Finish records the installation and its request on the disks. From now on, only a later request replaces the installation.
 func (l *Layout) Finish(ctx context.Context) error {
 	defer settle(ctx)
 	for _, t := range l.finishOrder() {
@@ -207,7 +207,9 @@ func (l *Layout) finishOrder() (all []*target) {
 	return all
 }
 
-func (l *Layout) finishedID() guid { return record{order: l.Order, system: l.hasRoot}.tableID(l.owner) }
+func (l *Layout) finishedID() guid {
+	return record{request: l.Request, system: l.hasRoot}.tableID(l.owner)
+}
 
 // setID changes only the ID of the table, because a postscript may have changed the partitions.
 func (t *target) setID(m medium, id guid) error {
@@ -225,7 +227,7 @@ func (t *target) setID(m medium, id guid) error {
 func (l *Layout) markComplete() {
 	for _, v := range l.volumes {
 		for _, m := range v.members {
-			m.partition().Name = label{map[bool]string{true: stateKeep, false: stateMade}[v.Keep], v.format, v.key}.String()
+			m.partition().Name = label{map[bool]string{true: stateKeep, false: stateMade}[v.Preserve], v.format, v.key}.String()
 		}
 	}
 }

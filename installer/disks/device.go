@@ -1,4 +1,4 @@
-// Package disks prepares the declared disks of a node. It lists the disks of the machine, selects disks, plans their partitions,
+// Package disks prepares the disk layout of a node. It lists the disks of the machine, selects disks, plans their partitions,
 // and then creates and mounts the file systems. Selection and planning are pure functions, and nothing is written before both have
 // succeeded. DESIGN.md describes the marks on the disks, and the order of the writes.
 package disks

@@ -13,9 +13,9 @@ import (
 
 // This file opens the file systems that exist on the disks.
 
-// TryKept mounts each preserved file system once, before the installation erases anything. workDir is a directory for a temporary
+// TryPreserved mounts each preserved file system once, before the installation erases anything. workDir is a directory for a temporary
 // mount point. A file system that cannot be mounted gives a *Refusal.
-func (l *Layout) TryKept(ctx context.Context, workDir string) error {
+func (l *Layout) TryPreserved(ctx context.Context, workDir string) error {
 	if l.Found || l.Preserved() == nil {
 		return nil
 	}

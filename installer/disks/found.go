@@ -53,13 +53,13 @@ func finishedRoot(p plan.Disks, disks []Disk, r *Refusal) (Partition, bool) {
 	match := p.Sets[slices.IndexFunc(p.Sets, plan.DiskSet.HasRoot)].Match
 	distance := func(d Disk) int { return min(1, len(mismatch(match, d))) }
 	compare := func(a, b Disk) int {
-		return cmp.Or(cmp.Compare(b.record.order, a.record.order), distance(a)-distance(b))
+		return cmp.Or(cmp.Compare(b.record.request, a.record.request), distance(a)-distance(b))
 	}
 	best := slices.MinFunc(candidates, compare)
 	root, _ := best.partitionOf("/")
 	for _, d := range candidates {
 		if other, _ := d.partitionOf("/"); compare(d, best) == 0 && other.Content != root.Content {
-			r.add(&r.order, "%s and %s have different finished installations: select the disks of / by their serial", best.Name, d.Name)
+			r.add(&r.request, "%s and %s have different finished installations: select the disks of / by their serial", best.Name, d.Name)
 			return Partition{}, false
 		}
 	}

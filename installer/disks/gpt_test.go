@@ -44,9 +44,9 @@ func TestPowerCutDuringPartitioning(t *testing.T) {
 	part := func(number int, start int64) Partition {
 		return Partition{Number: number, Start: start * mib, Size: mib, Type: typeLinux, ID: newID(owner, "x"), Name: "luna keep ext4 /x"}
 	}
-	kept := part(9, 3)
+	preserved := part(9, 3)
 	before := &memoryDisk{data: make([]byte, disk.Size), left: 1000}
-	for round, next := range [][]Partition{{part(1, 1), kept}, {part(1, 2), part(5, 4), kept}} {
+	for round, next := range [][]Partition{{part(1, 1), preserved}, {part(1, 2), part(5, 4), preserved}} {
 		for cut, err := 0, errPower; err != nil; cut++ {
 			var m *memoryDisk
 			for _, backward := range []bool{true, false} {
@@ -56,7 +56,7 @@ func TestPowerCutDuringPartitioning(t *testing.T) {
 				if err := inspect(&found, m, owner, func(int64, int64) (Signature, error) { return Signature{}, nil }); err != nil {
 					t.Fatal(err)
 				}
-				if found.Foreign != "" || round > 0 && !slices.Contains(found.Partitions, kept) || err == nil && !slices.Equal(found.Partitions, next) {
+				if found.Foreign != "" || round > 0 && !slices.Contains(found.Partitions, preserved) || err == nil && !slices.Equal(found.Partitions, next) {
 					t.Fatalf("table %d, after %d sectors: foreign %q, partitions %v", round, cut, found.Foreign, found.Partitions)
 				}
 			}

@@ -97,7 +97,7 @@ func (d *Disk) classify(owner string, t table, whole Signature) {
 	}
 	d.record = recordOf(t.id)
 	if !t.id.belongsTo(owner) {
-		d.record.order = 0 // each owner has its own orders
+		d.record.request = 0 // each owner has its own requests
 	}
 	switch {
 	case whole.Type != "":

@@ -27,13 +27,13 @@ type Layout struct {
 	Notes []string
 	// Found is set if a finished installation stays on the disks. The layout then describes the existing partitions.
 	Found bool
-	// Order is the last order that the disks have carried out, after Finish.
-	Order uint64
+	// Request is the last request that the disks have carried out, after Finish.
+	Request uint64
 
-	earlierOrder uint64 // the same before Finish
-	hasRoot      bool
-	lacksDisk    bool        // data of the node may be on a disk that has not appeared yet
-	needs        permissions // what the advice of TryKept has to repeat
+	earlierRequest uint64 // the same before Finish
+	hasRoot        bool
+	lacksDisk      bool        // data of the node may be on a disk that has not appeared yet
+	needs          permissions // what the advice of TryPreserved has to repeat
 }
 
 // target is a selected disk with its new partitions.
@@ -90,12 +90,12 @@ func Plan(p plan.Disks, disks []Disk, rootSize int64) (*Layout, error) {
 // run returns the layout, or the reasons against it.
 func (a attempt) run() (*Layout, *Refusal) {
 	disks := withAdopted(a.plan, a.disks)
-	p, done := withoutUsedOrder(a.plan, disks)
+	p, done := withoutUsedRequest(a.plan, disks)
 	r := &Refusal{}
-	l := &Layout{owner: p.Owner, Order: max(done, p.Order), earlierOrder: done, hasRoot: slices.ContainsFunc(p.Sets, plan.DiskSet.HasRoot)}
+	l := &Layout{owner: p.Owner, Request: max(done, p.Request), earlierRequest: done, hasRoot: slices.ContainsFunc(p.Sets, plan.DiskSet.HasRoot)}
 	markOldSystems(p, disks)
-	if p.Doubtful && p.Order > 0 && !p.KeepSystem && slices.ContainsFunc(disks, lacksRecord) {
-		r.add(&r.order, "an older installer may have carried out the order already: give the order again, or withdraw it with --cancel")
+	if p.Doubtful && p.Request > 0 && !p.KeepSystem && slices.ContainsFunc(disks, lacksRecord) {
+		r.add(&r.request, "an older installer may have carried out the order already: give the order again, or withdraw it with --cancel")
 	}
 	if l.hasRoot && !replaces(p) && l.findSystem(p, disks, r) {
 		return l, nil
@@ -122,21 +122,21 @@ func (a attempt) run() (*Layout, *Refusal) {
 func (l *Layout) addSet(p plan.Disks, s int, set plan.DiskSet, disks []Disk, r *Refusal) {
 	var targets []*target
 	for _, d := range disks {
-		targets = append(targets, &target{Disk: d, table: table{id: record{order: l.earlierOrder}.tableID(l.owner)}, boots: set.HasRoot()})
+		targets = append(targets, &target{Disk: d, table: table{id: record{request: l.earlierRequest}.tableID(l.owner)}, boots: set.HasRoot()})
 	}
 	var volumes []*volume
 	for i, declared := range set.Volumes {
 		v := &volume{Volume: declared, key: keyOf(declared, s, i), format: formatOf(declared, len(disks))}
-		if v.Keep && !erases(p, newID(l.owner, v.key)) {
+		if v.Preserve && !erases(p, newID(l.owner, v.key)) {
 			l.preserve(v, targets, r)
 		}
 		volumes = append(volumes, v)
 	}
 	for _, t := range targets {
-		kept := mountsOf(volumes, t.table.partitions...)
+		preserved := mountsOf(volumes, t.table.partitions...)
 		causes := t.places(t.table.partitions)
-		if what := l.place(t, volumes); what != "" && kept != nil {
-			r.addLoss(kept, causes, "%s has no space for %s beside its kept file systems", t.Name, what)
+		if what := l.place(t, volumes); what != "" && preserved != nil {
+			r.addLoss(preserved, causes, "%s has no space for %s beside its kept file systems", t.Name, what)
 		} else if what != "" {
 			r.add(&r.final, "%s has no space for %s", t.Name, what)
 		}
@@ -188,9 +188,9 @@ func (l *Layout) preserve(v *volume, targets []*target, r *Refusal) {
 	default:
 		for _, t := range targets {
 			if i := slices.IndexFunc(t.Partitions, func(p Partition) bool { return p.ID.hasKey(v.key) && p.Content == intact[0].Content }); i >= 0 {
-				kept := t.Partitions[i]
-				kept.Name = label{stateKeep, v.format, v.key}.String()
-				t.table.partitions = append(t.table.partitions, kept)
+				preserved := t.Partitions[i]
+				preserved.Name = label{stateKeep, v.format, v.key}.String()
+				t.table.partitions = append(t.table.partitions, preserved)
 				v.members = append(v.members, member{t, t.Partitions[i].Number, true})
 			}
 		}

@@ -85,11 +85,11 @@ func checkPlans(t *testing.T, cases []planCase) {
 	t.Helper()
 	for _, c := range cases {
 		p := declared(t, c.layout)
-		p.Wipe, p.EraseKept, p.Used = strings.Contains(c.options, "wipe"), strings.Contains(c.options, "erase"), strings.Contains(c.options, "used")
+		p.Wipe, p.ErasePreserved, p.Used = strings.Contains(c.options, "wipe"), strings.Contains(c.options, "erase"), strings.Contains(c.options, "used")
 		p.Adopt = strings.Contains(c.options, "adopt")
 		p.EraseOthers = strings.Contains(c.options, "others")
 		if strings.Contains(c.options, "order") {
-			p.Order = 7
+			p.Request = 7
 		}
 		if _, mount, ok := strings.Cut(c.options, "only "); ok {
 			p.Erase = []string{mount}
@@ -200,7 +200,7 @@ func recorded(disks []Disk, r record, change func(*Partition)) (all []Disk) {
 	return all
 }
 
-func TestOrders(t *testing.T) {
+func TestRequests(t *testing.T) {
 	const (
 		scratch = "{partitions: {mount: /scratch}}"
 		home    = "{partitions: [{mount: /, size: 10G}, {mount: /home}]}"
@@ -208,7 +208,7 @@ func TestOrders(t *testing.T) {
 	)
 	a := nvme("a", 100)
 	finished := func(layout string, r record) []Disk { return recorded(installed(t, layout, a), r, func(*Partition) {}) }
-	earlier := record{order: 6, system: true}
+	earlier := record{request: 6, system: true}
 	foreign := recorded(installed(t, single, a), earlier, func(p *Partition) { p.ID[0]++ })
 	recreated := recorded(installed(t, single, a), earlier, func(p *Partition) {
 		if p.ID.hasKey("/data") {
@@ -220,13 +220,13 @@ func TestOrders(t *testing.T) {
 	checkPlans(t, []planCase{
 		{"no order", single, "", finished(single, earlier), "/ a:0+10*"},
 		{"a new order", single, "order erase", finished(single, earlier), "/ a:0+10 /data a:10+90"},
-		{"a used order", single, "order erase", finished(single, record{order: 7, system: true}), "/ a:0+10*"},
-		{"an older order", single, "order erase", finished(single, record{order: 8, system: true}), "/ a:0+10*"},
+		{"a used order", single, "order erase", finished(single, record{request: 7, system: true}), "/ a:0+10*"},
+		{"an older order", single, "order erase", finished(single, record{request: 8, system: true}), "/ a:0+10*"},
 		{"release 0b8a2b7", single, "", finished(single, record{absent: true}), "/ a:0+10*"},
 		{"scratch over a system", scratch, "", finished(home, earlier), "a has a finished installation []"},
 		{"scratch of release 0b8a2b7", scratch, "", finished(scratch, record{absent: true}), "/scratch a:0+100"},
 		{"one kept file system", two, "order only /cache", finished(two, record{}), "/cache a:0+10 /data a:10+90*"},
-		{"a used order of a diskless node", two, "order erase", finished(two, record{order: 7}), "/cache a:0+10* /data a:10+90*"},
+		{"a used order of a diskless node", two, "order erase", finished(two, record{request: 7}), "/cache a:0+10* /data a:10+90*"},
 		{"another node", single, "order wipe", foreign, "a has the kept /data of a different node or cluster; " + notWritten("a") + " [--wipe --erase-others]"},
 		{"an adoption", single, "order adopt", foreign, "/ a:0+10 /data a:10+90*"},
 		{"a recreated partition", single, "order wipe", recreated, "/ a:0+10 /data a:10+90*"},

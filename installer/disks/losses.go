@@ -11,23 +11,23 @@ import (
 
 // This file decides what an installation may erase. Each partition of a selected disk stays, or needs the permission for its kind.
 
-// withoutUsedOrder removes an order from the plan if a disk has recorded this order or a later one. done is the last recorded order.
-func withoutUsedOrder(p plan.Disks, disks []Disk) (_ plan.Disks, done uint64) {
+// withoutUsedRequest removes a reinstall request from the plan if a disk has recorded this request or a later one. done is the last recorded request.
+func withoutUsedRequest(p plan.Disks, disks []Disk) (_ plan.Disks, done uint64) {
 	for _, d := range disks {
-		done = max(done, d.record.order)
+		done = max(done, d.record.request)
 	}
-	if done == 0 || p.Order > done {
+	if done == 0 || p.Request > done {
 		return p, done
 	}
 	return plan.Disks{Sets: p.Sets, Owner: p.Owner, Used: true, Guarded: p.Guarded}, done
 }
 
-// replaces reports whether the order replaces a finished installation.
-func replaces(p plan.Disks) bool { return p.Order > 0 && !p.KeepSystem }
+// replaces reports whether the request replaces a finished installation.
+func replaces(p plan.Disks) bool { return p.Request > 0 && !p.KeepSystem }
 
-// erases reports whether the order erases the kept file system with the key of an ID.
+// erases reports whether the request erases the preserved file system with the key of an ID.
 func erases(p plan.Disks, id guid) bool {
-	return p.EraseKept || slices.ContainsFunc(p.Erase, id.hasKey)
+	return p.ErasePreserved || slices.ContainsFunc(p.Erase, id.hasKey)
 }
 
 // mountsOf returns the mount points of partitions. A mount point is "" if the table has cut the name, and no volume has the key.
@@ -61,19 +61,19 @@ type lossCheck struct {
 	refusal *Refusal
 }
 
-// isDeclaredKept reports whether the disk or the layout keeps the file system of a partition.
-func isDeclaredKept(volumes []*volume, part Partition) bool {
+// isPreservedInLayout reports whether the disk or the layout keeps the file system of a partition.
+func isPreservedInLayout(volumes []*volume, part Partition) bool {
 	v := volumeOf(volumes, part)
 	state := part.label().state
-	return state == stateKeep || state == stateMade && v != nil && v.Keep
+	return state == stateKeep || state == stateMade && v != nil && v.Preserve
 }
 
-// isKept reports whether a file system is kept, and the order does not erase its mount point.
-func (l lossCheck) isKept(part Partition) bool {
-	return isDeclaredKept(l.volumes, part) && !erases(l.plan, part.ID)
+// isPreserved reports whether a file system is kept, and the request does not erase its mount point.
+func (l lossCheck) isPreserved(part Partition) bool {
+	return isPreservedInLayout(l.volumes, part) && !erases(l.plan, part.ID)
 }
 
-// check refuses each loss that the order does not permit.
+// check refuses each loss that the request does not permit.
 func (l lossCheck) check(disks []Disk) {
 	for _, d := range disks {
 		if i := slices.IndexFunc(l.disks, func(t *target) bool { return t.Name == d.Name }); i >= 0 {
@@ -87,7 +87,7 @@ func (l lossCheck) check(disks []Disk) {
 		return
 	}
 	l.lacksDisk = l.hasRoot && !slices.ContainsFunc(disks, func(d Disk) bool { return d.Partitions != nil })
-	for _, mount := range l.newKept() {
+	for _, mount := range l.newPreserved() {
 		l.lacksDisk = true
 		if l.plan.Used {
 			l.Notes = append(l.Notes, fmt.Sprintf("no disk has the kept %s, so the node has a new file system there", mount))
@@ -95,10 +95,10 @@ func (l lossCheck) check(disks []Disk) {
 	}
 }
 
-// newKept returns the kept file systems that the installation creates, although the order does not erase them.
-func (l lossCheck) newKept() (mounts []string) {
+// newPreserved returns the preserved file systems that the installation creates, although the request does not erase them.
+func (l lossCheck) newPreserved() (mounts []string) {
 	for _, v := range l.volumes {
-		if v.Keep && !v.preserved && !erases(l.plan, newID(l.owner, v.key)) {
+		if v.Preserve && !v.preserved && !erases(l.plan, newID(l.owner, v.key)) {
 			mounts = append(mounts, v.key)
 		}
 	}
@@ -110,7 +110,7 @@ func (l lossCheck) checkSelected(t *target) {
 		l.refusal.needWipe(l.plan, "%s has data that Luna did not write for this node", t.Name)
 	}
 	for _, part := range t.others {
-		if l.isKept(part) && !l.plan.EraseOthers {
+		if l.isPreserved(part) && !l.plan.EraseOthers {
 			mount := cmp.Or(mountsOf(l.volumes, part)[0], part.label().key)
 			l.refusal.add(&l.refusal.others, "%s has the kept %s of %s", t.Name, mount, released.OtherOwner)
 		}
@@ -129,28 +129,28 @@ func (l lossCheck) checkLost(t *target, part Partition) {
 	hasFiles := part.Type != typeBIOS && part.Type != typeEFI && name[0] == '/'
 	isInstalled := t.record.system && hasFiles
 	cause := []place{{t.Name, part.Number}}
-	switch renamed := l.newKept(); {
+	switch renamed := l.newPreserved(); {
 	case v != nil && v.preserved && t.hasVolume(v): // the disk gets a copy, or preserve has refused
-	case l.isKept(part):
+	case l.isPreserved(part):
 		l.refusal.addLoss(mountsOf(l.volumes, part), cause, "%s has the kept %s, but the layout does not keep it on this disk", t.Name, name)
-	case isInstalled && v == nil && renamed != nil && !slices.ContainsFunc(neverKept, part.ID.hasKey) && !erases(l.plan, part.ID):
+	case isInstalled && v == nil && renamed != nil && !slices.ContainsFunc(neverPreserved, part.ID.hasKey) && !erases(l.plan, part.ID):
 		// The disk does not know a keep that was added after the installation.
 		l.refusal.addLoss(mountsOf(l.volumes, part), cause, "the layout replaces %s on %s by the kept %s, which would be empty", name, t.Name, renamed[0])
 	case isInstalled && !replaces(l.plan):
-		l.refusal.add(&l.refusal.order, "%s has a finished installation", t.Name)
+		l.refusal.add(&l.refusal.request, "%s has a finished installation", t.Name)
 	}
 	if part.Content.Type != "" && !part.ID.hasKey(keyEFI) && !parseGUID(part.Content.UUID).sameKey(part.ID) {
 		l.refusal.needWipe(l.plan, "partition %d of %s has a signature %s that Luna did not write", part.Number, t.Name, part.Content.Type)
 	}
 }
 
-// neverKept are the file systems for which a layout cannot have keep.
-var neverKept = []string{"/", "/boot", "/usr"}
+// neverPreserved are the file systems for which a layout cannot have keep.
+var neverPreserved = []string{"/", "/boot", "/usr"}
 
 func (l lossCheck) checkUnselected(d Disk) {
 	for _, part := range d.Partitions {
 		switch v := volumeOf(l.volumes, part); {
-		case l.isKept(part) && v != nil && v.Keep && !v.preserved:
+		case l.isPreserved(part) && v != nil && v.Preserve && !v.preserved:
 			l.refusal.addLoss([]string{v.key}, nil, "the kept %s is on %s, which is not selected", v.key, d.Name)
 		case part.ID.hasKey("/") && l.hasRoot:
 			l.Notes = append(l.Notes, fmt.Sprintf("%s is not selected, and has an earlier system of this node, which the firmware may start", d))

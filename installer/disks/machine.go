@@ -68,7 +68,7 @@ func (m Machine) Check(ctx context.Context, p plan.Disks, rootSize int64) (*Layo
 	}
 }
 
-// HasSystem reports whether the disks have a finished installation of any node, which no order replaces.
+// HasSystem reports whether the disks have a finished installation of any node, which no request replaces.
 func (m Machine) HasSystem(ctx context.Context, p plan.Disks) bool {
 	p.Adopt = true
 	if !p.Guarded {
@@ -76,7 +76,7 @@ func (m Machine) HasSystem(ctx context.Context, p plan.Disks) bool {
 	}
 	l, err := m.Check(ctx, p, 0)
 	if r, ok := errors.AsType[*Refusal](err); ok {
-		return r.order
+		return r.request
 	}
 	return err == nil && l.Found
 }

@@ -67,7 +67,7 @@ func TestLoopDevice(t *testing.T) {
 		root := filepath.Join(dir, image)
 		l, err := m.Check(t.Context(), p, 0)
 		must(t, err)
-		must(t, l.TryKept(t.Context(), dir))
+		must(t, l.TryPreserved(t.Context(), dir))
 		must(t, m.Create(t.Context(), l))
 		if early {
 			must(t, l.MountNew(t.Context(), root))
@@ -82,8 +82,8 @@ func TestLoopDevice(t *testing.T) {
 		defer unmount()
 		return shell(t, `cd $1; mountpoint -q var; echo var/* home/* $(stat -c %a var) $(grep -v '^#' etc/fstab | cut -d' ' -f2-4)`, root)
 	}
-	p.Order = 7 // works once
-	p.EraseKept = true
+	p.Request = 7 // works once
+	p.ErasePreserved = true
 	const rest = " 1777 /home ext4 nodev /var ext4 defaults none swap defaults,nofail /a nfs ro"
 	if got, want := install("one", true), "var/lost+found var/one home/lost+found home/one"+rest; got != want {
 		t.Errorf("first installation:\n got %s\nwant %s", got, want)
@@ -97,7 +97,7 @@ func TestLoopDevice(t *testing.T) {
 	p.Sets[0].Volumes[2].Options = "misspelt"
 	l, err := m.Check(t.Context(), p, 0)
 	must(t, err)
-	if err := l.TryKept(t.Context(), dir); err == nil || !strings.Contains(err.Error(), released.DisksRefused+"the kept /home cannot be mounted") {
+	if err := l.TryPreserved(t.Context(), dir); err == nil || !strings.Contains(err.Error(), released.DisksRefused+"the kept /home cannot be mounted") {
 		t.Errorf("wrong options give %v", err)
 	}
 	p.Owner = "cluster/2"

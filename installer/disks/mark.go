@@ -75,9 +75,9 @@ func (p Partition) markFor(owner string) (id guid, ok bool) {
 // record is the part of the ID of a table that describes the installations. One sector has the ID, so a record changes completely or
 // not at all.
 type record struct {
-	order  uint64 // the last order that an installation has finished
-	system bool   // the disk is a part of a finished installation with a root
-	absent bool   // the table is from release 0b8a2b7, or a person has replaced its ID
+	request uint64 // the last request that an installation has finished
+	system  bool   // the disk is a part of a finished installation with a root
+	absent  bool   // the table is from release 0b8a2b7, or a person has replaced its ID
 }
 
 const (
@@ -91,7 +91,7 @@ func (r record) tableID(owner string) guid {
 	if r.absent {
 		return id
 	}
-	bits := r.order
+	bits := r.request
 	if r.system {
 		bits |= systemBit
 	}
@@ -104,7 +104,7 @@ func recordOf(id guid) record {
 		return record{absent: true}
 	}
 	bits := binary.BigEndian.Uint64(id[8:])
-	return record{order: bits & (systemBit - 1), system: bits&systemBit != 0}
+	return record{request: bits & (systemBit - 1), system: bits&systemBit != 0}
 }
 
 // The states of a partition.

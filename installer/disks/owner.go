@@ -45,7 +45,7 @@ func withMarks(p plan.Disks, part Partition, disks []Disk) Partition {
 	part.ID = content.sibling()
 	if l := part.label(); isDeclared && !part.isNamed() {
 		l.key = key
-		if key[0] != '/' || slices.Contains(neverKept, key) {
+		if key[0] != '/' || slices.Contains(neverPreserved, key) {
 			l.state = stateMade
 		}
 		part.Name = l.String()
@@ -65,10 +65,10 @@ func declaredKey(p plan.Disks, id guid) (string, bool) {
 	return "", false
 }
 
-// withAdopted returns a copy of the disks. If the order adopts disks, Luna's partitions on these disks belong to the node.
+// withAdopted returns a copy of the disks. If the request adopts disks, Luna's partitions on these disks belong to the node.
 func withAdopted(p plan.Disks, disks []Disk) []Disk {
 	adopted := slices.Clone(disks)
-	p, _ = withoutUsedOrder(p, disks)
+	p, _ = withoutUsedRequest(p, disks)
 	for i, d := range disks {
 		if !p.Adopt || !adopts(p, d, disks) {
 			continue
@@ -83,12 +83,12 @@ func withAdopted(p plan.Disks, disks []Disk) []Disk {
 	return adopted
 }
 
-// adopts reports whether an adoption takes a disk. It leaves a disk that competes with the kept data of the node, because no later
-// order could tell the two copies apart.
+// adopts reports whether an adoption takes a disk. It leaves a disk that competes with the preserved data of the node, because no later
+// request could tell the two copies apart.
 func adopts(p plan.Disks, d Disk, disks []Disk) bool {
 	hasMarks := d.others != nil || d.Partitions != nil
-	isKept := func(own Partition) bool { return own.label().state == stateKeep && !erases(p, own.ID) }
-	return hasMarks && matchesAny(p.Sets, d) && !slices.ContainsFunc(rivals(d, disks), isKept)
+	isPreserved := func(own Partition) bool { return own.label().state == stateKeep && !erases(p, own.ID) }
+	return hasMarks && matchesAny(p.Sets, d) && !slices.ContainsFunc(rivals(d, disks), isPreserved)
 }
 
 // rivals returns the complete partitions of the node for whose mount points a disk has different file systems of another owner.

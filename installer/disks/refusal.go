@@ -18,8 +18,8 @@ type Refusal struct {
 
 	permissions         // that the installation needs
 	causes      []place // the own partitions whose erasure removes a reason
-	order       bool    // the installation needs an order
-	final       bool    // Luna advises no order
+	request     bool    // the installation needs a reinstall request
+	final       bool    // Luna advises no request
 	missing     bool    // a disk that appears later may remove a reason
 }
 
@@ -34,7 +34,7 @@ func (r *Refusal) Error() string { return released.DisksRefused + strings.Join(r
 // Curable reports whether luna node reinstall with the Options permits the installation.
 func (r *Refusal) Curable() bool { return !r.final }
 
-// Options returns all options that luna node reinstall needs, because a new order replaces the pending order.
+// Options returns all options that luna node reinstall needs, because a new request replaces the pending request.
 func (r *Refusal) Options() string {
 	if r.final {
 		return ""
@@ -68,14 +68,14 @@ func (r *Refusal) add(cure *bool, format string, args ...any) {
 	}
 }
 
-// addLoss adds a reason that ends with the erasure of kept file systems of the node.
+// addLoss adds a reason that ends with the erasure of preserved file systems of the node.
 func (r *Refusal) addLoss(mounts []string, causes []place, format string, args ...any) {
 	r.include(permissions{erase: mounts})
 	r.causes = append(r.causes, causes...)
 	r.add(new(bool), format, args...)
 }
 
-// needWipe adds a reason, unless the order has --wipe.
+// needWipe adds a reason, unless the request has --wipe.
 func (r *Refusal) needWipe(p plan.Disks, format string, args ...any) {
 	if !p.Wipe {
 		r.add(&r.wipe, format, args...)

@@ -110,7 +110,7 @@ func selectDisks(p plan.Disks, disks []Disk, r *Refusal) [][]Disk {
 			r.final = true
 			continue
 		case len(all) == count || len(own) == count:
-		case len(own) > count && slices.ContainsFunc(own, func(d Disk) bool { return hasKept(p, d) }):
+		case len(own) > count && slices.ContainsFunc(own, func(d Disk) bool { return hasPreserved(p, d) }):
 			r.add(&r.final, "%s, and %d of them have file systems of this node: select the disks by their serial", ambiguous, len(own))
 		default:
 			r.needWipe(p, "%s", ambiguous)
@@ -129,8 +129,8 @@ func preferred(a, b Disk) int {
 	return cmp.Or(data(a)-data(b), cmp.Compare(a.Size, b.Size), slices.Compare(a.Paths, b.Paths), cmp.Compare(a.Serial, b.Serial), cmp.Compare(a.Name, b.Name))
 }
 
-// hasKept reports whether a disk has a kept file system that the order does not erase.
-func hasKept(p plan.Disks, d Disk) bool {
+// hasPreserved reports whether a disk has a preserved file system that the request does not erase.
+func hasPreserved(p plan.Disks, d Disk) bool {
 	return slices.ContainsFunc(d.Partitions, func(part Partition) bool { return part.label().state == stateKeep && !erases(p, part.ID) })
 }
 

@@ -35,7 +35,7 @@ func (m *modelMachine) followAdvice() {
 		case "--erase-others":
 			c.EraseOthers = true
 		case "--erase-kept":
-			c.EraseKept = value == ""
+			c.ErasePreserved = value == ""
 			c.Erase = value
 		default:
 			w.t.Fatalf("the advice has the unknown option %s", option)
@@ -58,7 +58,7 @@ func (r *modelRun) isShown() bool {
 	return r.refusal != nil && r.heard == never && s.Run == r.name && s.Number == r.sent
 }
 
-// healthyData returns the kept data of the node that cannot be the cause of a refusal: the layout is the one that has last kept the
+// healthyData returns the preserved data of the node that cannot be the cause of a refusal: the layout is the one that has last kept the
 // data, and the disks that the data needs are in their slots, and still belong to the node.
 func (j *judge) healthyData(r *modelRun) (all []*datum) {
 	n, _ := j.w.View().NodeByID(r.node.ID)

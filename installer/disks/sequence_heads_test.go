@@ -49,7 +49,7 @@ type world struct {
 
 func newWorld(t *rapid.T, seen map[string]int) *world {
 	w := &world{Machine: fsm.New(), t: t, seen: seen, now: time.Unix(1.8e9, 0).UTC()}
-	w.judge = &judge{w: w, orders: map[inventory.ID]*order{}}
+	w.judge = &judge{w: w, orders: map[inventory.ID]*request{}}
 	settings := kit.Settings("10.0.0.1")
 	settings.Replicas = 1
 	secrets := inventory.Secrets{BootKey: make([]byte, 32)}
@@ -126,8 +126,8 @@ func (w *world) do(c inventory.Command) error {
 		return err
 	}
 	said := strings.Join(erasure.Announce(before, w.View()), "\n")
-	if order, ok := c.(inventory.ReinstallNodes); ok {
-		said = erasure.Describe(order)
+	if request, ok := c.(inventory.ReinstallNodes); ok {
+		said = erasure.Describe(request)
 	}
 	w.judge.afterCommand(c, before, said)
 	w.releaseAddresses()
@@ -168,7 +168,7 @@ func (w *world) nameOf(m *modelMachine) string {
 func (w *world) selection() []string { return []string{w.nameOf(w.machine())} }
 
 func (w *world) reinstall() {
-	c := pick(w, []inventory.ReinstallNodes{{}, {Wipe: true, EraseKept: true}, {Wipe: true}, {EraseKept: true}, {Erase: "/cache"}, {Adopt: true}, {Wipe: true, EraseOthers: true}}...)
+	c := pick(w, []inventory.ReinstallNodes{{}, {Wipe: true, ErasePreserved: true}, {Wipe: true}, {ErasePreserved: true}, {Erase: "/cache"}, {Adopt: true}, {Wipe: true, EraseOthers: true}}...)
 	c.Nodes = w.selection()
 	w.try(c)
 }
@@ -215,7 +215,7 @@ func (w *world) replaceMachine() {
 		_ = w.apply(`{"nodes": {%q: {"group": "a", "mac": %q}}}`, name, next.mac)
 	}
 	if pick(w, true, false) {
-		w.try(inventory.ReinstallNodes{Nodes: []string{name}, Wipe: true, EraseKept: pick(w, false, true)})
+		w.try(inventory.ReinstallNodes{Nodes: []string{name}, Wipe: true, ErasePreserved: pick(w, false, true)})
 	}
 	if pick(w, false, false, true) {
 		earlier.kexec()
@@ -266,7 +266,7 @@ func (w *world) restore() {
 	w.must(w.commit(inventory.AdoptCluster{Head: w.head(1), Forget: true}))
 	w.join()
 	for v := range w.View().Versions() {
-		if _, kept := w.View().Version(v.ID); kept { // a version that becomes ready can displace older ones
+		if _, preserved := w.View().Version(v.ID); preserved { // a version that becomes ready can displace older ones
 			w.must(w.commit(inventory.RecordHolder{Version: v.ID, Head: "h1", Held: true}))
 		}
 	}

@@ -9,11 +9,11 @@ import (
 	"github.com/clustervision/luna/plan"
 )
 
-// judge follows the commands and the writes. It reads the settings of nodes and groups, but no order or status of the heads, and no
+// judge follows the commands and the writes. It reads the settings of nodes and groups, but no request or status of the heads, and no
 // mark on a disk.
 type judge struct {
 	w      *world
-	orders map[inventory.ID]*order
+	orders map[inventory.ID]*request
 }
 
 // datum is data of users on a disk.
@@ -32,20 +32,20 @@ type datum struct {
 	stripes []*datum // all parts of a RAID 0
 }
 
-// order is a command of the administrator that has not ended.
-type order struct {
+// request is a command of the administrator that has not ended.
+type request struct {
 	inventory.ReinstallNodes
 	used   bool
 	said   string   // the announcement
-	spares []*datum // the data that the order must leave, because the order follows advice and this data was not in the way
-	// witnesses are the disks on which a new installer has carried out the order. closing and result tell which reports have arrived.
+	spares []*datum // the data that the request must leave, because the request follows advice and this data was not in the way
+	// witnesses are the disks on which a new installer has carried out the request. closing and result tell which reports have arrived.
 	witnesses       []*modelDisk
 	closing, result bool
 }
 
-// isTraceable reports whether the heads or the disks of a run can know that the order was carried out. Otherwise the order is still
+// isTraceable reports whether the heads or the disks of a run can know that the request was carried out. Otherwise the request is still
 // pending in the eyes of the administrator, too.
-func (o *order) isTraceable(r *modelRun) bool {
+func (o *request) isTraceable(r *modelRun) bool {
 	isPresent := slices.ContainsFunc(r.disks, func(d *modelDisk) bool { return slices.Contains(o.witnesses, d) && d.writer == r.node.ID })
 	return o.result || r.old && o.closing || !r.old && isPresent
 }
@@ -53,7 +53,7 @@ func (o *order) isTraceable(r *modelRun) bool {
 // license is what a run may erase. A cancellation does not reach a running installer.
 type license struct {
 	inventory.ReinstallNodes
-	order     *order
+	request   *request
 	replaces  bool
 	isFirst   bool
 	announced bool
@@ -62,7 +62,7 @@ type license struct {
 }
 
 func (l license) erases(mount string) bool {
-	return l.EraseKept || slices.Contains(strings.Split(l.Erase, ","), mount)
+	return l.ErasePreserved || slices.Contains(strings.Split(l.Erase, ","), mount)
 }
 
 func (j *judge) licenseOf(r *modelRun) license {
@@ -71,7 +71,7 @@ func (j *judge) licenseOf(r *modelRun) license {
 	l.isUnbound = n.MAC == "" && j.w.View().StoredStatus(n.ID).Machine == 0
 	if o := j.orders[n.ID]; o != nil && l.isPresent && (!o.used || !o.isTraceable(r)) {
 		l.ReinstallNodes = o.ReinstallNodes
-		l.order = o
+		l.request = o
 		l.isFirst = !o.used
 		l.replaces = !o.KeepSystem
 	}
@@ -80,7 +80,7 @@ func (j *judge) licenseOf(r *modelRun) license {
 
 // isListed reports whether luna status shows the node as armed.
 func (j *judge) isListed(n *inventory.Node) bool {
-	for _, names := range erasure.Armed(j.w.View()) {
+	for _, names := range erasure.PendingWipes(j.w.View()) {
 		if slices.Contains(names, n.Name) {
 			return true
 		}
@@ -99,7 +99,7 @@ func (j *judge) isArmed(inv *inventory.Inventory, n *inventory.Node) bool {
 	return o != nil && !o.used && !o.KeepSystem && !n.LocalBoot && (root == "disk" || disks != mirror)
 }
 
-// afterCommand begins and ends orders. said is the output of the command.
+// afterCommand begins and ends requests. said is the output of the command.
 func (j *judge) afterCommand(c inventory.Command, before *inventory.Inventory, said string) {
 	after := j.w.View()
 	for was := range before.Nodes() {
@@ -112,10 +112,10 @@ func (j *judge) afterCommand(c inventory.Command, before *inventory.Inventory, s
 		switch c := c.(type) {
 		case inventory.ReinstallNodes:
 			if c.Nodes[0] == is.Name {
-				j.orders[is.ID] = &order{ReinstallNodes: c, said: said, used: c.Cancel, result: c.Cancel}
+				j.orders[is.ID] = &request{ReinstallNodes: c, said: said, used: c.Cancel, result: c.Cancel}
 			}
 		case inventory.UndoChange:
-			if was.Reinstall != is.Reinstall { // the entry was about an order
+			if was.Reinstall != is.Reinstall { // the entry was about a reinstall request
 				delete(j.orders, is.ID)
 			}
 		}
@@ -167,12 +167,12 @@ func (j *judge) checkStatus() {
 	}
 }
 
-// checkOutcome fails if a boot ignores an order, or refuses an order with all permissions.
+// checkOutcome fails if a boot ignores a reinstall request, or refuses a reinstall request with all permissions.
 func (j *judge) checkOutcome(r *modelRun, outcome string) {
 	if outcome == "token refused" || outcome == "refused by the heads" || !j.isArmed(j.w.View(), r.node) {
 		return
 	}
-	refusesAll := r.refusal != nil && r.license.Wipe && r.license.EraseKept && !strings.Contains(r.refusal.Error(), "older installer")
+	refusesAll := r.refusal != nil && r.license.Wipe && r.license.ErasePreserved && !strings.Contains(r.refusal.Error(), "older installer")
 	if outcome == "local boot" || outcome == "found" || outcome == "diskless" || refusesAll {
 		j.w.t.Fatalf("the ordered installation of %s does not happen: %s", r.node.Name, outcome)
 	}
@@ -204,15 +204,15 @@ func (j *judge) afterWrite(r *modelRun, disk *modelDisk) {
 		switch {
 		case !l.isPresent: // also within the limits of the old installer
 			j.w.t.Fatalf("%s erases %s %s on %s, which is not its machine", r.node.Name, d.kind, d.mount, r.mac)
-		case isOrdered && slices.Contains(l.order.spares, d):
+		case isOrdered && slices.Contains(l.request.spares, d):
 			j.w.t.Fatalf("%s loses its healthy %s by following the advice", r.node.Name, d.mount)
-		case isOrdered && isOwn && d.kind == "kept" && !strings.Contains(l.order.said, "own preserved"):
-			j.w.t.Fatalf("%s loses its own %s after the announcement %q", r.node.Name, d.mount, l.order.said)
+		case isOrdered && isOwn && d.kind == "kept" && !strings.Contains(l.request.said, "own preserved"):
+			j.w.t.Fatalf("%s loses its own %s after the announcement %q", r.node.Name, d.mount, l.request.said)
 		case isOrdered && !l.announced:
 			j.w.t.Fatalf("%s loses %s %s without an announcement", r.node.Name, d.kind, d.mount)
 		case isOrdered:
 			j.w.seen["erased "+d.kind]++
-			if d.kind == "kept" && !isOwn && l.order.spares != nil {
+			if d.kind == "kept" && !isOwn && l.request.spares != nil {
 				j.w.seen["erased kept of another node beside own"]++
 			}
 		case (r.old || d.old) && d.exposed, r.old && !isOwn && l.Wipe:
@@ -230,9 +230,9 @@ func (j *judge) afterInstallation(r *modelRun) {
 	}
 }
 
-// orderIsUsed ends the order of a run. The order has given up the earlier systems of the node, also those on other disks.
-func (j *judge) orderIsUsed(r *modelRun, disk *modelDisk) {
-	if o := r.license.order; o != nil {
+// requestIsUsed ends the request of a run. The request has given up the earlier systems of the node, also those on other disks.
+func (j *judge) requestIsUsed(r *modelRun, disk *modelDisk) {
+	if o := r.license.request; o != nil {
 		o.used = true
 		o.closing = r.heard >= r.sent && r.sent > 1
 		if !r.old || o.closing {
@@ -249,7 +249,7 @@ func (j *judge) addData(r *modelRun, disk *modelDisk, v plan.Volume, place Parti
 	d := &datum{kind: "system", mount: v.Mount, place: place, owner: r.node.ID, born: j.w.next(), old: r.old, exposed: r.heard < r.sent}
 	d.layout = r.layout
 	d.slot = slices.Index(r.disks, disk)
-	if v.Keep {
+	if v.Preserve {
 		d.kind = "kept"
 	} else if !r.root {
 		return d

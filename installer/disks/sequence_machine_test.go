@@ -105,7 +105,7 @@ func (w *world) newDisk() {
 	}
 }
 
-// usedDisk replaces a disk by a disk on which another machine has kept data, and orders the installation.
+// usedDisk replaces a disk by a disk on which another machine has preserved data, and requests the installation.
 func (w *world) usedDisk() {
 	m := w.machine()
 	donor := w.machines[1]
@@ -139,7 +139,7 @@ func (m *modelMachine) boot(steps, heard int) {
 	}
 	w.store(w.recordOf(n, request))
 	g, _ := w.View().GroupByID(n.Group)
-	v, err := w.View().WantedVersion(g, n)
+	v, err := w.View().TargetVersion(g, n)
 	switch {
 	case w.View().BootsLocally(n):
 		m.system = n.ID
@@ -281,8 +281,8 @@ func needsRecord(d *plan.Disks) bool {
 	if d == nil {
 		return false
 	}
-	hasNewOrder := d.Erase != nil || d.Adopt || d.KeepSystem || d.EraseOthers
-	return hasNewOrder || d.Guarded || d.Doubtful
+	hasNewRequest := d.Erase != nil || d.Adopt || d.KeepSystem || d.EraseOthers
+	return hasNewRequest || d.Guarded || d.Doubtful
 }
 
 func isSameWork(p, q *plan.Disks) bool {
@@ -314,7 +314,7 @@ func (r *modelRun) follow(p plan.Plan) (outcome string) {
 		return "refused by the installer"
 	}
 	r.root = p.RootType == plan.RootDisk
-	result := plan.Report{Stage: plan.StageSuccess, Disks: &plan.DisksReport{Order: l.Order, Root: r.root}}
+	result := plan.Report{Stage: plan.StageSuccess, Disks: &plan.DisksReport{Request: l.Request, Root: r.root}}
 	r.found = l.Found
 	outcome = "installs"
 	if l.Found {
@@ -326,7 +326,7 @@ func (r *modelRun) follow(p plan.Plan) (outcome string) {
 	}
 	r.finish(l)
 	r.then(func() {
-		if o := r.license.order; r.report(result) && o != nil {
+		if o := r.license.request; r.report(result) && o != nil {
 			o.result = true
 		}
 		r.system = r.node.ID
@@ -335,7 +335,7 @@ func (r *modelRun) follow(p plan.Plan) (outcome string) {
 	return outcome
 }
 
-// inspect reads the disks. The old installer knows neither records nor the kept file systems of other nodes.
+// inspect reads the disks. The old installer knows neither records nor the preserved file systems of other nodes.
 func (r *modelRun) inspect(owner string) (all []Disk) {
 	for slot, model := range r.disks {
 		d := nvme(fmt.Sprint(slot), 100)
@@ -395,7 +395,7 @@ func (r *modelRun) install(l *Layout) {
 func (r *modelRun) finish(l *Layout) {
 	for _, t := range l.finishOrder() {
 		r.then(func() {
-			r.w.judge.orderIsUsed(r, r.disk(t))
+			r.w.judge.requestIsUsed(r, r.disk(t))
 			if !r.old {
 				r.disk(t).table.id = l.finishedID()
 			}

@@ -92,7 +92,7 @@ func (w *world) decide(tree *modelTree, part string, force bool) *origin.Decisio
 	v.Modules = map[string]string{kernelOf(c.modules).Version: kernelOf(c.modules).Modules}
 	var d origin.Decision
 	if err == nil {
-		d, err = origin.Pack{Inventory: inv, OSImage: o, Head: tree.head, Origin: tree.origin, BootOnly: part == "--boot", Force: force}.Decide(v)
+		d, err = origin.Build{Inventory: inv, OSImage: o, Head: tree.head, Origin: tree.origin, BootOnly: part == "--boot", Force: force}.Decide(v)
 	}
 	if err != nil {
 		w.seen["pack refused"]++
@@ -114,11 +114,11 @@ func (w *world) publish(d *origin.Decision) {
 		return
 	}
 	w.seen["packed"]++
-	if strings.Contains(o.Withdrawn, d.Command.Version.ID) { // the same files do not end a rollback
+	if strings.Contains(o.RolledBack, d.Command.Version.ID) { // the same files do not end a rollback
 		return
 	}
 	v, ok := w.View().BootVersion(o.ID)
-	if !ok || v.ID != d.Command.Version.ID || v.PackedBy != d.Command.Head {
+	if !ok || v.ID != d.Command.Version.ID || v.BuiltBy != d.Command.Head {
 		w.t.Fatalf("after the pack of %s on %s, nodes boot %+v", d.Command.Version.ID, d.Command.Head, v)
 	}
 	c := w.contents[v.ID]

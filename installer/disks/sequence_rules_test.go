@@ -23,9 +23,9 @@ func TestSequencesFindOldRules(t *testing.T) {
 			{orders, "was == nil && isUndo", "false"},
 			{"../../fsm/disk_status.go", "!reflect.DeepEqual(remains, inventory.Status{Node: n.ID})", "!reflect.DeepEqual(remains, remains)"},
 		},
-		"only a report ends an order": {{"losses.go", "done == 0 || p.Order > done", "true"}},
+		"only a report ends an order": {{"losses.go", "done == 0 || p.Request > done", "true"}},
 		"a restore keeps the orders":  {{orders, "distrust(tx, n)\n", "_ = n\n"}},
-		"a new card installs":         {{"losses.go", "p.Order > 0 && !p.KeepSystem", "p.Order > 0 && !p.KeepSystem || p.Moved"}},
+		"a new card installs":         {{"losses.go", "p.Request > 0 && !p.KeepSystem", "p.Request > 0 && !p.KeepSystem || p.Moved"}},
 		"a token names only the node": {
 			{"../../boot/handler.go", "t.Machine != inv.StoredStatus(n.ID).Machine", "false"},
 			{"../../boot/token.go", "t.Card = booted", "_ = booted"},

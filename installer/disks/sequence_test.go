@@ -58,7 +58,7 @@ var actions = []action{
 	{"change versions", 2, (*world).changeVersions},
 }
 
-// TestSequences checks after each step that no data is erased without its order, that each erasure was announced, that an ordered
+// TestSequences checks after each step that no data is erased without its request, that each erasure was announced, that an ordered
 // installation happens, and that no pack takes a change back in silence.
 func TestSequences(t *testing.T) {
 	count := *sequenceCount * soak.Rounds(1, 20)

@@ -271,7 +271,7 @@ var (
 	})
 	WrongNodePin  = wrongPin("node")
 	WrongGroupPin = wrongPin("group")
-	AllWithdrawn  = define(Kind{
+	AllRolledBack = define(Kind{
 		Code:    "all-withdrawn",
 		Heading: "all versions of osimage {image} are rolled back",
 		Cause:   "all versions of osimage {image} are rolled back",

@@ -24,7 +24,7 @@ import (
 	"github.com/clustervision/luna/test/agenttest"
 )
 
-// restored returns a head with the sample backup and the packed image.
+// restored returns a head with the sample backup and the built image.
 func restored(t *testing.T) *agenttest.Head {
 	t.Helper()
 	h := agenttest.Start(t, "h1", func(c *config.Config) { untar(t, "data.tar.gz", c.DataDir, "./artifacts") })

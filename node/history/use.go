@@ -16,7 +16,7 @@ import (
 type Use struct {
 	Groups, Nodes []string // with a pin
 	Running       []string // nodes that install or run the version, or have it on their disk
-	Outdated      []string // the running nodes whose wanted version is a different one
+	Outdated      []string // the running nodes whose target version is a different one
 	Restored      []string // nodes that ran the version at the time of a restored backup
 }
 
@@ -30,7 +30,7 @@ func Uses(inv *inventory.Inventory, nodes iter.Seq[*inventory.Node]) map[string]
 			uses[*g.Version] = u
 		}
 	}
-	wanted := NewWanted(inv)
+	target := NewTarget(inv)
 	for n := range nodes {
 		if n.Version != nil {
 			u := uses[*n.Version]
@@ -50,7 +50,7 @@ func Uses(inv *inventory.Inventory, nodes iter.Seq[*inventory.Node]) map[string]
 			u.Restored = append(u.Restored, n.Name)
 		} else {
 			u.Running = append(u.Running, n.Name)
-			if want := wanted.Of(n); want != "" && want != id {
+			if want := target.Of(n); want != "" && want != id {
 				u.Outdated = append(u.Outdated, n.Name)
 			}
 		}
@@ -74,33 +74,33 @@ func (u Use) Pins() string {
 // IsUsed reports whether an object has a pin of the version, or a node may run the version.
 func (u Use) IsUsed() bool { return len(u.Groups)+len(u.Nodes)+len(u.Running)+len(u.Restored) > 0 }
 
-// Wanted keeps the results of Inventory.WantedVersion for loops over many nodes. A Wanted is not safe for concurrent use.
-type Wanted struct {
+// Target keeps the results of Inventory.TargetVersion for loops over many nodes. A Target is not safe for concurrent use.
+type Target struct {
 	inv     *inventory.Inventory
 	byGroup map[inventory.ID]groupVersions
 }
 
 // groupVersions are the versions for the nodes of a group that have no pin. They differ if the target has failed.
-type groupVersions struct{ wanted, target string }
+type groupVersions struct{ target, intended string }
 
-// NewWanted returns a Wanted for a state of the inventory.
-func NewWanted(inv *inventory.Inventory) Wanted { return Wanted{inv, map[inventory.ID]groupVersions{}} }
+// NewTarget returns a Target for a state of the inventory.
+func NewTarget(inv *inventory.Inventory) Target { return Target{inv, map[inventory.ID]groupVersions{}} }
 
-// Of returns the ID of the wanted version of a node, or "" if the node cannot boot a version.
-func (w Wanted) Of(n *inventory.Node) string {
+// Of returns the ID of the target version of a node, or "" if the node cannot boot a version.
+func (w Target) Of(n *inventory.Node) string {
 	versions, known := w.byGroup[n.Group]
-	isUsual := n.Version == nil && versions.wanted == versions.target && !w.inv.Attempt(n.ID).IsUnsettled()
+	isUsual := n.Version == nil && versions.target == versions.intended && !w.inv.Attempt(n.ID).IsUnsettled()
 	if known && isUsual {
-		return versions.wanted
+		return versions.target
 	}
 	g, ok := w.inv.GroupByID(n.Group)
 	if !ok {
 		return ""
 	}
 	if !known {
-		w.byGroup[n.Group] = groupVersions{idOf(w.inv.WantedVersion(g, nil)), idOf(w.inv.TargetVersion(g, nil))}
+		w.byGroup[n.Group] = groupVersions{idOf(w.inv.TargetVersion(g, nil)), idOf(w.inv.IntendedVersion(g, nil))}
 	}
-	return idOf(w.inv.WantedVersion(g, n))
+	return idOf(w.inv.TargetVersion(g, n))
 }
 
 func idOf(v *inventory.ImageVersion, err error) string {
@@ -124,8 +124,8 @@ func RanWell(inv *inventory.Inventory, n *inventory.Node) string {
 	}
 	for i, b := range slices.Backward(s.Boots) {
 		up, cameUp := b.At(inventory.StageUp)
-		hasReturned := b.Last() == plan.StageSuccess && a.Healthy.After(End(b)) // before the first ping
-		if !cameUp && !hasReturned {
+		isBackAndHealthy := b.Last() == plan.StageSuccess && a.Healthy.After(End(b)) // before the first ping
+		if !cameUp && !isBackAndHealthy {
 			continue
 		}
 		wasSwitchedOff := s.Off && i == len(s.Boots)-1
@@ -141,8 +141,8 @@ func RanWell(inv *inventory.Inventory, n *inventory.Node) string {
 	return ""
 }
 
-// PackedImage returns the osimage to which a change adds a version, or 0.
-func PackedImage(c inventory.Change) inventory.ID {
+// BuiltImage returns the osimage to which a change adds a version, or 0.
+func BuiltImage(c inventory.Change) inventory.ID {
 	var v struct {
 		Image inventory.ID `json:"image"`
 	}

@@ -13,7 +13,7 @@ func OfReport(inv *inventory.Inventory, n *inventory.Node, r plan.Report) invent
 	}
 	s.Machine = inv.StoredStatus(n.ID).Machine
 	if d := r.Disks; d != nil {
-		s.Disks = inventory.DiskStatus{Order: d.Order, MAC: n.MAC, Bootable: d.Root}
+		s.Disks = inventory.DiskStatus{Request: d.Request, MAC: n.MAC, Bootable: d.Root}
 	}
 	return s
 }

@@ -47,7 +47,7 @@ type NodeState struct {
 	Boots    int       `json:"boots,omitempty" doc:"looping: number of boots since the start of the state"`
 	Version  string    `json:"version,omitempty" doc:"image version of the last boot; for a local boot, the installed version"`
 	Outdated bool      `json:"outdated,omitempty" doc:"the node runs an image version that is not its target version"`
-	Wanted   string    `json:"wanted,omitempty" doc:"outdated: image version for the next installation"`
+	Target   string    `json:"wanted,omitempty" doc:"outdated: image version for the next installation"`
 	Settings string    `json:"settings,omitempty" enum:"current,sync,restart,reinstall,unknown,unchecked" doc:"what brings the settings of the node up to date, as in the field settings of a node"`
 
 	Incomplete  string `json:"incomplete,omitempty" doc:"problems that make the last boot unhealthy, one on each line"`
@@ -63,7 +63,7 @@ type Review struct {
 	now      time.Time
 	loops    *Loops
 	progress map[string]Progress // of running downloads
-	wanted   history.Wanted
+	target   history.Target
 	pings    map[inventory.ID]bool // results of answersPings
 	speeds   map[string]float64    // median speed of the downloads of the last hour, by image version
 }
@@ -72,7 +72,7 @@ type Review struct {
 func NewReview(inv *inventory.Inventory, now time.Time, progress map[string]Progress) *Review {
 	return &Review{
 		inv: inv, now: now, progress: progress, loops: NewLoops(inv, now),
-		wanted: history.NewWanted(inv), pings: map[inventory.ID]bool{},
+		target: history.NewTarget(inv), pings: map[inventory.ID]bool{},
 	}
 }
 
@@ -95,18 +95,18 @@ func (r *Review) endedWithEarlierMachine(n *inventory.Node, s *inventory.Status)
 func (r *Review) State(n *inventory.Node) NodeState {
 	s := StatusOf(r.inv, n)
 	progress := r.progress[n.Name]
-	wanted := r.wanted.Of(n)
+	target := r.target.Of(n)
 	version := Version(n, s)
 	state := NodeState{
 		Name: n.Name, Stage: s.Stage, Reported: s.Time, Up: s.Up, Queued: progress.Queued, Maintenance: n.Maintenance,
-		Version: version, Outdated: version != "" && wanted != "" && version != wanted,
+		Version: version, Outdated: version != "" && target != "" && version != target,
 	}
 	state.Incomplete, state.Topics = incomplete(s)
 	if entry, ok := r.inv.NextNetboot(n); ok {
 		state.NextNetboot = entry.Name
 	}
 	if state.Outdated {
-		state.Wanted = wanted
+		state.Target = target
 	}
 	if s.Stage == plan.StageDownload {
 		state.Percent = progress.Percent

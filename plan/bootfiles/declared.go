@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/internal/released"
 )
 
-// The lines for declared disks are between these two comments. The installer of release 0b8a2b7 writes only the first comment.
+// The lines for a disk layout are between these two comments. The installer of release 0b8a2b7 writes only the first comment.
 const (
 	declaredBegin = released.DisksBegin
 	declaredEnd   = released.DisksEnd
@@ -16,7 +16,7 @@ const (
 
 var declaredRE = regexp.MustCompile(`^(UUID=\S+ \S+ \S+ \S+ 0 \d|ARRAY /dev/md/\S+ metadata=1.2 UUID=\S+)\n$`)
 
-// WithDeclared puts the lines for declared disks at the beginning of the file with a name.
+// WithDeclared puts the lines for a disk layout at the beginning of the file with a name.
 func WithDeclared(name, text string, lines []string) string {
 	var block []string
 	for _, line := range lines {

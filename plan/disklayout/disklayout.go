@@ -140,13 +140,13 @@ func (p parser) volume(n *yaml.Node, raid string) (plan.Volume, error) {
 		{"raid", scalar(&v.RAID, parseRAID)},
 		{"options", scalar(&v.Options, like(`^[\w.:=/@+-]+(,[\w.:=/@+-]+)*$`, "mount options with commas, such as noatime,nodev"))},
 		{"mode", scalar(&v.Mode, like(`^[0-7]{3,4}$`, "octal permissions, such as 1777"))},
-		{"keep", scalar(&v.Keep, parseBool)},
+		{"keep", scalar(&v.Preserve, parseBool)},
 	})
 	isSwap := v.FileSystem == plan.Swap
 	switch {
 	case err != nil:
 		return v, err
-	case isSwap && (v.Mount != "" || v.Keep || v.Mode != ""):
+	case isSwap && (v.Mount != "" || v.Preserve || v.Mode != ""):
 		return v, at(n, "swap has no mount, mode or keep")
 	case isSwap:
 		return v, nil
@@ -154,7 +154,7 @@ func (p parser) volume(n *yaml.Node, raid string) (plan.Volume, error) {
 		return v, at(n, "a partition needs a mount, or filesystem: swap")
 	case p.mounts[v.Mount] != nil:
 		return v, at(n, "line %d has the mount %s, too. A set without partitions has the mount /", p.mounts[v.Mount].Line, v.Mount)
-	case v.Keep && slices.Contains([]string{"/", "/boot", "/usr"}, v.Mount):
+	case v.Preserve && slices.Contains([]string{"/", "/boot", "/usr"}, v.Mount):
 		return v, at(n, "%s cannot be preserved, because each installation writes the image to it", v.Mount)
 	}
 	p.mounts[v.Mount] = n

@@ -26,7 +26,7 @@ func TestParse(t *testing.T) {
 			Volumes: []plan.Volume{
 				{Mount: "/", FileSystem: "ext4", Size: 50 << 30, RAID: plan.RAID1},
 				{FileSystem: plan.Swap, Percent: 10},
-				{Mount: "/data", FileSystem: "xfs", RAID: plan.RAID1, Options: "noatime,nodev", Mode: "0750", Keep: true},
+				{Mount: "/data", FileSystem: "xfs", RAID: plan.RAID1, Options: "noatime,nodev", Mode: "0750", Preserve: true},
 			},
 		},
 		{Volumes: []plan.Volume{{Mount: "/scratch", FileSystem: "ext4", RAID: plan.RAID0}}},

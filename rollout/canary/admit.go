@@ -79,7 +79,7 @@ func (l *Ledger) grantAll(r TurnRequest, v verdict, goesBack bool) (turns []Turn
 	return turns
 }
 
-// decide answers whether a node may restart. The state of the node comes first, and then the canaries of its wanted system.
+// decide answers whether a node may restart. The state of the node comes first, and then the canaries of its target system.
 func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	a := l.attempt(f.ID)
 	state := l.state(f)
@@ -90,7 +90,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 		return decision{verdict: repeatAnswer, noKexec: noKexec(l.trial(a.System), a.From)}
 	case state == Restarting:
 		return decision{verdict: refuse, obstacles: []TurnObstacle{{Node: w.Node, Wait: true}}}
-	case w.System != f.Wanted, hasMovedOn:
+	case w.System != f.Target, hasMovedOn:
 		return decision{verdict: refuse}
 	case f.Local && !resumes: // a boot from the disk tries nothing
 		return decision{verdict: inBatch}
@@ -102,7 +102,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	obstacles := l.obstacles(blockers, r)
 	isOwn := func(o TurnObstacle) bool { return o.Node == w.Node }
 	own := slices.IndexFunc(obstacles, isOwn)
-	trial := l.trial(f.Wanted)
+	trial := l.trial(f.Target)
 	isProven := l.isProvenFor(trial, f, healthBefore(a, w, f), r)
 	if l.isDraft(f) { // only a canary gets a draft, and only a canary of this group promotes it
 		isProven = false
@@ -168,7 +168,7 @@ func covers(t inventory.Trial, h state.Health, r TurnRequest) bool {
 	isUntried := func(test string) bool { return !slices.Contains(t.Checks, test) }
 	hasSSH := t.SSH || !h.SSH
 	hasNoNewProblem := h.NewProblem(t.Problems) == ""
-	return t.Returned && hasSSH && hasNoNewProblem && !slices.ContainsFunc(r.tests(h.Login), isUntried)
+	return t.BackAndHealthy && hasSSH && hasNoNewProblem && !slices.ContainsFunc(r.tests(h.Login), isUntried)
 }
 
 // hasRoom reports whether a canary can try again. A batch can leave more failed nodes than a system has canaries.
@@ -280,7 +280,7 @@ func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f
 	}
 	a.WasWell = !l.isUnwell(w, f) && !storedState(last).MayBeBroken()
 	if !f.Local {
-		a.System = f.Wanted
+		a.System = f.Target
 		a.Kexec = r.Kexec && w.Restart && d.noKexec == ""
 	}
 	return a

@@ -53,12 +53,12 @@ func (l *Ledger) recordFailure(a inventory.Attempt, f Facts, r TurnRequest, resu
 	case c != nil:
 		c.Failure = afterRetry(*c, a)
 		c.Minor = c.Minor || isProven
-	case t.Returned && (!a.WasWell || a.Failure.NoBoot): // the machine has not even tried the proven system, or was damaged before
+	case t.BackAndHealthy && (!a.WasWell || a.Failure.NoBoot): // the machine has not even tried the proven system, or was damaged before
 		return a
 	default:
-		addFailed(t, inventory.Canary{Node: a.Node, Name: result.Node, Rollout: a.Rollout, Since: a.Began, Minor: !wasCanary || t.Returned, Failure: a.Failure})
+		addFailed(t, inventory.Canary{Node: a.Node, Name: result.Node, Rollout: a.Rollout, Since: a.Began, Minor: !wasCanary || t.BackAndHealthy, Failure: a.Failure})
 	}
-	if t.Returned && l.hasLostTrust(a.Failure.System) {
+	if t.BackAndHealthy && l.hasLostTrust(a.Failure.System) {
 		l.endTrust(a, f)
 	}
 	return a
@@ -79,13 +79,13 @@ func failedSystem(a inventory.Attempt, f Facts, result TurnResult) inventory.Sys
 		if loaded, ok := loadedSystem(a, f); ok {
 			return loaded
 		}
-		if hasReported(a, f) && f.State.Version == f.Wanted.Version && f.Wanted.Version != a.System.Version {
-			return f.Wanted
+		if hasReported(a, f) && f.State.Version == f.Target.Version && f.Target.Version != a.System.Version {
+			return f.Target
 		}
 		return a.System
 	}
-	if cmp.Or(f.State.Version, f.Sent.Version) == f.Wanted.Version && !state.IsInFirmware(f.State) {
-		return f.Wanted // also with older settings: the node keeps its place, and tries again
+	if cmp.Or(f.State.Version, f.Sent.Version) == f.Target.Version && !state.IsInFirmware(f.State) {
+		return f.Target // also with older settings: the node keeps its place, and tries again
 	}
 	return inventory.System{}
 }
@@ -251,7 +251,7 @@ func (l *Ledger) hasLostTrust(s inventory.System) bool {
 func (l *Ledger) endTrust(last inventory.Attempt, f Facts) {
 	s := last.Failure.System
 	t := l.editTrial(s)
-	t.Returned = false
+	t.BackAndHealthy = false
 	var suspect inventory.Suspect
 	var changes string
 	switch {

@@ -53,7 +53,7 @@ const secondHasFailed = "version 2 of osimage 'compute' has failed on n1, so oth
 
 var failures = map[string]func(s *site){
 	"other nodes boot the last good version until the canary passes": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		s.expect("222", "")
 		s.loseSSH("", "n1")
 		s.expect("211", secondHasFailed)
@@ -66,7 +66,7 @@ var failures = map[string]func(s *site){
 	"a new machine has not failed, but the version stays withheld": func(s *site) {
 		isRejected := func() bool { return state.IsRejected(s.machine.View(), s.node("n1")) }
 		s.apply(`{"nodes": {"n1": {"mac": "52:54:00:00:00:01"}}}`)
-		s.pack("compute")
+		s.build("compute")
 		s.loseSSH("", "n1")
 		if !isRejected() {
 			s.t.Error("the failure does not count for its own machine")
@@ -80,45 +80,45 @@ var failures = map[string]func(s *site){
 		s.expect("222", "")
 	},
 	"a pin, an overrule and a new pack end the protection": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		s.loseSSH("", "n1")
 		pinned := s.copy(s.t)
 		pinned.apply(`{"groups": {"gpu": {"version": "0000000000000002"}}, "nodes": {"n5": {"version": "0000000000000002"}}}`)
-		pinned.pack("compute")
+		pinned.build("compute")
 		pinned.expect("322", "version 2 .* a pin gives it to n5.*\nversion 2 .* group 'gpu' boot it because of its pin.*luna group set gpu version=1")
 		s.ask(TurnRequest{Overrule: []string{"n2"}})
 		s.expect("222", "")
 	},
 	"an untried version is not good": func(s *site) {
-		s.pack("compute")
-		s.pack("compute")
+		s.build("compute")
+		s.build("compute")
 		s.loseSSH("", "n1")
 		s.expect("311", "version 3 .* boot version 1.*")
 		s.rollBack()
 		s.expect("111", "")
 	},
 	"pings of one node do not make a version better than that of the others": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		s.boot("n4")
 		few := s.copy(s.t)
-		few.pack("compute")
+		few.build("compute")
 		few.loseSSH("", "n1")
 		few.expect("311", "version 3 .* boot version 1.*--to 1")
 		for _, name := range []string{"n1", "n2", "n3", "g1"} {
 			s.boot(name)
 		}
-		s.pack("compute")
+		s.build("compute")
 		s.loseSSH("", "n1")
 		s.expect("322", "version 3 .* boot version 2.*--to 2")
 	},
 	"the last good version is never deleted, and a rollback skips failed versions": func(s *site) {
 		s.switchOffAll()
 		for range 5 {
-			s.pack("compute")
+			s.build("compute")
 			s.loseSSH("", "n1")
 		}
 		s.expect("611", "version 6 .*")
-		s.pack("compute")
+		s.build("compute")
 		if err := s.try(inventory.DeleteVersion{Version: versionID(1)}); err == nil {
 			s.t.Error("the last good version is deleted")
 		}
@@ -127,12 +127,12 @@ var failures = map[string]func(s *site){
 	},
 	"without a good version, nodes boot the newest": func(s *site) {
 		s.apply(`{"osimages": {"compute": {"withdrawn": "0000000000000001"}}}`)
-		s.pack("compute")
+		s.build("compute")
 		s.loseSSH("", "n1")
 		s.expect("222", "version 2 .* no other version is known to be good.*")
 	},
 	"a version that fails only in one group stays in the others": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		s.redeploy("n1")
 		s.loseSSH("", "g1")
 		s.expect("221", "version 2 .* failed on g1, so other nodes of group 'gpu' boot version 1.*luna group set gpu version=1")
@@ -141,7 +141,7 @@ var failures = map[string]func(s *site){
 		}
 	},
 	"new settings do not count against the version, and stay in the status": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		for n := range s.machine.View().Nodes() {
 			s.boot(n.Name)
 		}
@@ -153,13 +153,13 @@ var failures = map[string]func(s *site){
 		s.expect("222", failed+". The settings have changed since.*")
 		s.do(inventory.Apply{Document: kit.Document(`{"files": {"/etc/unrelated": {}}}`), Mode: inventory.ModeDelete})
 		s.boot("n1")
-		s.pack("compute")
+		s.build("compute")
 		s.expect("333", failed+", and reach every node that boots.*")
 		s.apply(`{"groups": {"cpu": {"kernopts": ""}}}`)
 		s.expect("333", "")
 	},
 	"a peer that passes the test clears the version": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		s.boot("n2")
 		s.loseSSH("n2", "n1")
 		s.expect("222", "")
@@ -168,7 +168,7 @@ var failures = map[string]func(s *site){
 		}
 	},
 	"answers to pings clear only a version that a node fails to install": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		s.boot("n2")
 		hanging := s.copy(s.t)
 		s.loseSSH("", "n1")
@@ -179,7 +179,7 @@ var failures = map[string]func(s *site){
 		hanging.expect("222", "")
 	},
 	"three failures in a row end the trust, also across commands": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		s.redeploy("n5", "n4")
 		s.loseSSH("", "n1", "n2")
 		s.expect("222", "")
@@ -192,7 +192,7 @@ var failures = map[string]func(s *site){
 		s.expect("222", "")
 	},
 	"as many failures as returns end the trust": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		s.redeploy("n5")
 		s.loseSSH("", "n1", "n2")
 		s.redeploy("n4")
@@ -200,7 +200,7 @@ var failures = map[string]func(s *site){
 		s.expect("211", "version 2 .*")
 	},
 	"a machine that has not begun its boot does not get the failed version later": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		s.begin("n5")
 		s.do(inventory.RecordStatus{Statuses: state.Restart{At: s.now}.Records(s.machine.View(), s.node("n5"))})
 		s.end(TurnResult{Node: "n5", Outcome: OutcomeFailed, Reason: "no boot"})
@@ -211,7 +211,7 @@ var failures = map[string]func(s *site){
 	},
 	"a dead canary blocks nothing after a new board": func(s *site) {
 		s.apply(`{"nodes": {"n5": {"mac": "52:54:00:00:00:05"}}}`)
-		s.pack("compute")
+		s.build("compute")
 		s.begin("n5")
 		s.do(inventory.RecordStatus{Statuses: state.Restart{At: s.now}.Records(s.machine.View(), s.node("n5"))})
 		s.end(TurnResult{Node: "n5", Outcome: OutcomeFailed, Reason: "no boot"})
@@ -223,7 +223,7 @@ var failures = map[string]func(s *site){
 	},
 	"a new board during the wait blames no version": func(s *site) {
 		s.apply(`{"nodes": {"n5": {"mac": "52:54:00:00:00:05"}}}`)
-		s.pack("compute")
+		s.build("compute")
 		s.begin("n5")
 		s.now = s.now.Add(time.Second)
 		s.apply(`{"nodes": {"n5": {"mac": "52:54:00:00:00:06"}}}`)
@@ -235,7 +235,7 @@ var failures = map[string]func(s *site){
 	},
 	"a canary that installs its disk proves the version": func(s *site) {
 		s.apply(`{"groups": {"cpu": {"root": "disk"}}, "nodes": {"n1": {"mac": "02:00:00:00:00:01"}}}`)
-		s.pack("compute")
+		s.build("compute")
 		s.redeploy("n1")
 		if !s.machine.View().BootsLocally(s.node("n1")) || s.verdict("n2") != "batch" {
 			s.t.Errorf("n1 boots from its disk: %t, and n2 restarts as %s", s.machine.View().BootsLocally(s.node("n1")), s.verdict("n2"))
@@ -255,7 +255,7 @@ var failures = map[string]func(s *site){
 		}
 	},
 	"a cancelled turn is no return": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		s.redeploy("n5")
 		s.loseSSH("", "n1", "n2")
 		for _, name := range []string{"n4", "n3"} {
@@ -266,7 +266,7 @@ var failures = map[string]func(s *site){
 		s.expect("211", "version 2 .*")
 	},
 	"one node with an older version does not make the usual version a suspect": func(s *site) {
-		s.pack("compute")
+		s.build("compute")
 		for _, name := range []string{"n1", "n2", "n3", "n4"} {
 			s.boot(name)
 		}
@@ -297,7 +297,7 @@ func TestFailures(t *testing.T) {
 
 func TestFailureFromBeforeTheUpgrade(t *testing.T) {
 	s := newSite(t, 9, basicSite)
-	s.pack("compute")
+	s.build("compute")
 	s.loseSSH("", "n1")
 	if s.verdict("n2") != "refused" {
 		t.Errorf("in the old format, n2 restarts as %s", s.verdict("n2"))

@@ -14,15 +14,15 @@ type blocker struct {
 	system inventory.System
 }
 
-// blockers returns the canaries that keep a node from its wanted system.
+// blockers returns the canaries that keep a node from its target system.
 func (l *Ledger) blockers(f Facts) (all []blocker) {
-	p := l.proof(f.Wanted.Version)
+	p := l.proof(f.Target.Version)
 	hasGroupSettings := func(t inventory.Trial) bool {
-		return outdated.GroupPart(t.Settings) == outdated.GroupPart(f.Wanted.Settings)
+		return outdated.GroupPart(t.Settings) == outdated.GroupPart(f.Target.Settings)
 	}
 	isVersionProven := IsProven(*p)
 	isGroupProven := slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return hasGroupSettings(t) && hasPassed(t) })
-	isUntried := !l.trial(f.Wanted).Returned
+	isUntried := !l.trial(f.Target).BackAndHealthy
 	blocks := func(t inventory.Trial, c inventory.Canary) bool {
 		switch {
 		case c.Failure.BlamesVersion(f.Group):
@@ -30,12 +30,12 @@ func (l *Ledger) blockers(f Facts) (all []blocker) {
 		case !l.counts(t, c): // the machine is the probable cause
 			return false
 		case hasFailedWithValues(t, c):
-			return t.Settings == f.Wanted.Settings && f.Change == changesValues && l.isStillBroken(c, f.Group)
+			return t.Settings == f.Target.Settings && f.Change == changesValues && l.isStillBroken(c, f.Group)
 		case l.inMaintenance(c) && !hasGroupSettings(t): // another node tries the correction
 			return false
-		case t.Returned && l.promotesElsewhere(c, f):
+		case t.BackAndHealthy && l.promotesElsewhere(c, f):
 			return false
-		case t.Settings == f.Wanted.Settings, !isVersionProven:
+		case t.Settings == f.Target.Settings, !isVersionProven:
 			return true
 		case hasGroupSettings(t):
 			return !isGroupProven
@@ -99,10 +99,10 @@ func (l *Ledger) obstacles(blockers []blocker, r TurnRequest) (all []TurnObstacl
 // canRetry reports whether a restart of a blocker would try what it blocks.
 func (l *Ledger) canRetry(b blocker) bool {
 	f, exists := l.facts(nameOf(l.inv, b.Canary))
-	if !exists || f.ID != b.Node || f.Local || l.inMaintenance(b.Canary) || f.Wanted.Version != b.system.Version {
+	if !exists || f.ID != b.Node || f.Local || l.inMaintenance(b.Canary) || f.Target.Version != b.system.Version {
 		return false
 	}
 	p := l.proof(b.system.Version)
 	triesVersion := !IsProven(*p) || p.HasFailed(f.Group)
-	return f.Wanted == b.system || triesVersion || storedState(l.attempt(b.Node)).MayBeBroken()
+	return f.Target == b.system || triesVersion || storedState(l.attempt(b.Node)).MayBeBroken()
 }

@@ -78,8 +78,8 @@ func sentTo(inv *inventory.Inventory, name string) (script, plan, files string) 
 // TestEachField changes each field of each type of objects. A node that gets anything else needs a canary, and no other node does.
 func TestEachField(t *testing.T) {
 	proven := newSite(t, inventory.FormatVersion, fullSite)
-	proven.pack("compute")
-	proven.pack("y")
+	proven.build("compute")
+	proven.build("y")
 	nodes := []string{"x", "peer", "other"}
 	proven.redeploy(nodes...)
 	objects := []string{"interface"}

@@ -74,7 +74,7 @@ func loadedSystem(a inventory.Attempt, f Facts) (_ inventory.System, ok bool) {
 		return s, s.Version != "" && s.Settings != ""
 	}
 	// The record is lost, or the cluster has an old format.
-	return a.System, a.System == f.Wanted && a.System.Version == f.State.Version
+	return a.System, a.System == f.Target && a.System.Version == f.State.Version
 }
 
 // recordReturn changes the trials for a healthy node, and returns its new record.
@@ -93,7 +93,7 @@ func (l *Ledger) recordReturn(a inventory.Attempt, f Facts, r TurnRequest, resul
 		return a
 	}
 	l.prove(loaded, a, f, r, result)
-	if wasCanary && l.isDraft(f) && loaded.Version == f.Wanted.Version {
+	if wasCanary && l.isDraft(f) && loaded.Version == f.Target.Version {
 		l.promote(a, f)
 	}
 	a.System = loaded
@@ -107,12 +107,12 @@ func (l *Ledger) prove(s inventory.System, a inventory.Attempt, f Facts, r TurnR
 		return c.Node == a.Node || (l.isExcused(c) && c.Rollout != a.Rollout)
 	})
 	l.proveValues(t, a, f)
-	if t.Returned {
+	if t.BackAndHealthy {
 		t.Problems = common(t.Problems, a.Problems)
 	} else {
 		t.Problems = a.Problems
 	}
-	t.Returned = true
+	t.BackAndHealthy = true
 	t.SSH = t.SSH || result.SSH
 	t.Kexec = t.Kexec || (result.Kexec && result.NoKexec == "")
 	passed := r.tests(result.Login)
@@ -125,11 +125,11 @@ func (l *Ledger) prove(s inventory.System, a inventory.Attempt, f Facts, r TurnR
 // proveValues records that the values of all nodes in a group count as tried: see isProvenFor. A node whose own values have not
 // changed proves only what the files say about other nodes.
 func (l *Ledger) proveValues(t *inventory.Trial, a inventory.Attempt, f Facts) {
-	hasTriedNothing := t.Returned && a.Change == ""
+	hasTriedNothing := t.BackAndHealthy && a.Change == ""
 	if hasTriedNothing {
 		return
 	}
-	hasTriedOnlyLists := t.Returned && a.Change == changesLists
+	hasTriedOnlyLists := t.BackAndHealthy && a.Change == changesLists
 	if !hasTriedOnlyLists && !l.onlyListChanged(t.LogEntry) { // otherwise each node of a batch would change the record
 		t.LogEntry = max(t.LogEntry, lastEntry(l.inv, a.Began))
 	}
@@ -182,7 +182,7 @@ func (l *Ledger) release(a inventory.Attempt) {
 
 // forgetBatchFailure no longer counts a node against a proven system.
 func (l *Ledger) forgetBatchFailure(s inventory.System, node inventory.ID) {
-	if l.trial(s).Returned {
+	if l.trial(s).BackAndHealthy {
 		l.deleteCanaries(s, func(c inventory.Canary) bool { return c.Node == node && c.Minor })
 	}
 }
@@ -208,7 +208,7 @@ func (l *Ledger) refuseKexec(a inventory.Attempt, result TurnResult) {
 // overrule forgets the failures of a node and of its target system. The turns of running rollouts stay.
 func (l *Ledger) overrule(f Facts) {
 	isIdle := func(c inventory.Canary) bool { return !IsBusy(l.attempt(c.Node), l.Now) }
-	for _, b := range append(l.blockers(f), blocker{system: f.Wanted}) {
+	for _, b := range append(l.blockers(f), blocker{system: f.Target}) {
 		l.deleteCanaries(b.system, isIdle)
 		if l.trial(b.system).NoKexec != "" {
 			t := l.editTrial(b.system)

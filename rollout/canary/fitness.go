@@ -47,13 +47,13 @@ func (l *Ledger) isDamaged(a inventory.Attempt) bool {
 
 // counts reports whether a canary still speaks against its system, or may do so when it has a result.
 func (l *Ledger) counts(t inventory.Trial, c inventory.Canary) bool {
-	isOutvoted := c.Minor && t.Returned && !hasFailedWithValues(t, c)
+	isOutvoted := c.Minor && t.BackAndHealthy && !hasFailedWithValues(t, c)
 	return !isOutvoted && !l.isExcused(c)
 }
 
 // hasFailedWithValues reports whether a canary has failed with a proven system after a change of its own values.
 func hasFailedWithValues(t inventory.Trial, c inventory.Canary) bool {
-	return c.Minor && t.Returned && c.Failure.Suspect == inventory.SuspectSettings
+	return c.Minor && t.BackAndHealthy && c.Failure.Suspect == inventory.SuspectSettings
 }
 
 // isExcused reports whether the machine of a canary is broken, so that the canary says nothing about its system. A verdict against a

@@ -7,7 +7,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// maxDeleted is the number of deleted versions whose failures the heads remember. A pack of the same tree brings a version back.
+// maxDeleted is the number of deleted versions whose failures the heads remember. A build of the same image directory brings a version back.
 const maxDeleted = 100
 
 // Head applies the requests of rollouts to the replicated inventory.

@@ -72,7 +72,7 @@ func (w *Lapses) Check(ctx context.Context, inv *inventory.Inventory, now time.T
 
 // troubleOf returns what is wrong with the boot that has given a canary the system of its turn, or "".
 func troubleOf(a inventory.Attempt, f Facts, now time.Time) string {
-	f.Wanted = a.System // a later build or a promotion does not matter
+	f.Target = a.System // a later build or a promotion does not matter
 	if loaded, ok := loadedSystem(a, f); !ok || loaded != a.System {
 		return ""
 	}
@@ -89,7 +89,7 @@ func troubleOf(a inventory.Attempt, f Facts, now time.Time) string {
 }
 
 func (l *Ledger) failLapsed(a inventory.Attempt, f Facts, reason string) {
-	f.Wanted = a.System
+	f.Target = a.System
 	result := TurnResult{Node: f.State.Name, Outcome: OutcomeFailed, Reason: reason, Kexec: a.Kexec}
 	if a.Kexec && !f.ByFirmware {
 		result.NoKexec = reason

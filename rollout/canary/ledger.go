@@ -37,23 +37,23 @@ type Facts struct {
 	RanWell    bool // the last boot has brought the node up
 	Refuses    bool // the present boot has stopped at foreign data on the disks
 
-	// Wanted is the system for a turn. Its version can be a failed one, which a boot outside of a turn would not get.
-	Wanted   inventory.System
-	Own      string // the wanted inventory.Digests.Own
+	// Target is the system for a turn. Its version can be a failed one, which a boot outside of a turn would not get.
+	Target   inventory.System
+	Own      string // the target inventory.Digests.Own
 	Withheld string // the target version, if it has failed and a boot would give the node the last good version
-	Draft    bool   // the wanted version needs a canary that promotes it for the group
+	Draft    bool   // the target version needs a canary that promotes it for the group
 	// IsTargetDraft is Draft for the target version, also if it is withheld.
 	IsTargetDraft bool
 
 	Sent     inventory.Sent // the settings of the present boot; zero if they are unknown
 	Need     outdated.Need
 	Change   string // what a restart would change besides the version: see the constants
-	Exact    bool   // the present boot has the wanted system, or will get it
+	Exact    bool   // the present boot has the target system, or will get it
 	Restored string // the version that the node ran at the time of a restored backup
 }
 
 // goesBack reports whether a turn would give the node the last good version.
-func (f Facts) goesBack() bool { return f.Withheld != "" && f.Withheld != f.Wanted.Version }
+func (f Facts) goesBack() bool { return f.Withheld != "" && f.Withheld != f.Target.Version }
 
 // The values of Facts.Change and inventory.Attempt.Change. The value is empty if nothing changes.
 const (
@@ -112,7 +112,7 @@ func (l *Ledger) aimAtTargets(nodes []string) {
 	l.facts = func(node string) (Facts, bool) {
 		f, exists := read(node)
 		if _, isListed := slices.BinarySearch(sorted, node); isListed && f.Withheld != "" {
-			f.Wanted.Version = f.Withheld
+			f.Target.Version = f.Withheld
 			f.Withheld = ""
 			f.Draft = f.IsTargetDraft
 		}
@@ -215,7 +215,7 @@ func canaryIn(t inventory.Trial, node inventory.ID) *inventory.Canary {
 func IsProven(p inventory.Proof) bool { return slices.ContainsFunc(p.Trials, hasPassed) }
 
 func hasPassed(t inventory.Trial) bool {
-	return t.Returned && !slices.ContainsFunc(t.Canaries, func(c inventory.Canary) bool { return !c.Minor })
+	return t.BackAndHealthy && !slices.ContainsFunc(t.Canaries, func(c inventory.Canary) bool { return !c.Minor })
 }
 
 // IsDoubtful reports whether a version has failed, or is not proven although nodes have tried it.

@@ -9,7 +9,7 @@ import (
 
 // promote promotes a draft for the group of a canary that has returned with it, unless the group has to wait for further canaries.
 func (l *Ledger) promote(a inventory.Attempt, f Facts) {
-	p := l.proof(f.Wanted.Version)
+	p := l.proof(f.Target.Version)
 	if p.HasFailed(f.Group) {
 		return
 	}
@@ -24,19 +24,19 @@ func (l *Ledger) promote(a inventory.Attempt, f Facts) {
 			}
 		}
 	}
-	l.promotions = append(l.promotions, inventory.GroupVersion{Group: f.Group, Version: f.Wanted.Version})
+	l.promotions = append(l.promotions, inventory.GroupVersion{Group: f.Group, Version: f.Target.Version})
 }
 
 // isDraft returns Facts.Draft after the promotions of this request.
 func (l *Ledger) isDraft(f Facts) bool {
-	return f.Draft && !slices.Contains(l.promotions, inventory.GroupVersion{Group: f.Group, Version: f.Wanted.Version})
+	return f.Draft && !slices.Contains(l.promotions, inventory.GroupVersion{Group: f.Group, Version: f.Target.Version})
 }
 
 // promotesElsewhere reports whether a canary tries a proven system only to promote it for another group than that of a node. Its result
 // matters for the node only while the node needs a promotion too, and not if its machine is at fault.
 func (l *Ledger) promotesElsewhere(c inventory.Canary, f Facts) bool {
 	n, hasNode := l.inv.NodeByID(c.Node)
-	v, hasVersion := l.inv.Version(f.Wanted.Version)
+	v, hasVersion := l.inv.Version(f.Target.Version)
 	if !hasNode || !hasVersion || n.Group == f.Group || !l.inv.IsDraft(v, n.Group) {
 		return false
 	}
@@ -61,16 +61,16 @@ func (v *View) describeAim(s *Standing, n *inventory.Node, f Facts) {
 	if newest, ok := v.inv.NewestVersion(g.OSImage); ok && !aim.Drafts && v.inv.IsDraft(newest, g.ID) {
 		s.Unpromoted = newest.ID
 	}
-	target, err := v.inv.TargetVersion(g, n)
+	intended, err := v.inv.IntendedVersion(g, n)
 	if err != nil {
 		return
 	}
-	s.Kept = inventory.KeptVersion{Group: g.ID, Version: target.ID, Draft: v.inv.IsDraft(target, g.ID)}
+	s.Kept = inventory.KeptVersion{Group: g.ID, Version: intended.ID, Draft: v.inv.IsDraft(intended, g.ID)}
 	runs, exists := v.inv.Version(f.State.Version)
-	if !exists || runs.Image != target.Image || runs.Compare(target) <= 0 {
+	if !exists || runs.Image != intended.Image || runs.Compare(intended) <= 0 {
 		return
 	}
-	isUnwanted := image.IsWithdrawn(runs.ID) || v.inv.Proof(runs.ID).HasFailed(g.ID) || (v.inv.IsDraft(runs, g.ID) && !aim.Drafts)
+	isUnwanted := image.IsRolledBack(runs.ID) || v.inv.Proof(runs.ID).HasFailed(g.ID) || (v.inv.IsDraft(runs, g.ID) && !aim.Drafts)
 	isUnderWay := state.MayRun(f.State) || f.State.State == state.Booting
 	if runs.Ready && !isUnwanted && isUnderWay && v.inv.Attempt(n.ID).Failure.Reason == "" {
 		s.Newer = runs.ID

@@ -47,7 +47,7 @@ func newSite(t *testing.T, format int, document string) *site {
 		Head: inventory.Head{Name: "h1", Address: head.Addr(), Addresses: []netip.Prefix{head}, HTTPPort: 7050},
 	})
 	s.apply(document)
-	s.pack("compute")
+	s.build("compute")
 	for n := range s.machine.View().Nodes() {
 		s.boot(n.Name)
 	}
@@ -97,7 +97,7 @@ func (s *site) apply(document string) {
 
 func versionID(number int) string { return fmt.Sprintf("%016x", number) }
 
-func (s *site) pack(image string) {
+func (s *site) build(image string) {
 	s.versions++
 	id := versionID(s.versions)
 	file := inventory.Artifact{SHA256: strings.Repeat(id, 4), Size: 1, Descriptor: []byte("{}")}
@@ -113,7 +113,7 @@ func (s *site) node(name string) *inventory.Node {
 }
 
 func (s *site) wanted(name string) string {
-	return history.NewWanted(s.machine.View()).Of(s.node(name))
+	return history.NewTarget(s.machine.View()).Of(s.node(name))
 }
 
 func (s *site) report(name string, status inventory.Status) {
@@ -166,7 +166,7 @@ func (s *site) ask(r TurnRequest) Turns {
 // wish returns the wish to restart a node whose SSH server answers.
 func (s *site) wish(name string) TurnWish {
 	f, _ := s.view().facts(name)
-	return TurnWish{Node: name, System: f.Wanted, Reported: f.State.Reported, Restart: true, SSH: true}
+	return TurnWish{Node: name, System: f.Target, Reported: f.State.Reported, Restart: true, SSH: true}
 }
 
 // begin starts a rollout, and returns its turn for a node.

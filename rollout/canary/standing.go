@@ -99,7 +99,7 @@ func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 	a := l.attempt(f.ID)
 	nodeState := l.state(f)
 	s := &Standing{
-		System: f.Wanted, Exact: f.Exact, Proven: IsProven(*l.proof(f.Wanted.Version)), Failure: a.Failure.Reason, Health: healthOf(a),
+		System: f.Target, Exact: f.Exact, Proven: IsProven(*l.proof(f.Target.Version)), Failure: a.Failure.Reason, Health: healthOf(a),
 		Peers:  slices.DeleteFunc(slices.Clone(group), func(p GroupPeer) bool { return p.Name == f.State.Name }),
 		Format: l.inv.Format(), Settings: string(f.Need), Withheld: f.Withheld, Restored: f.Restored, Keys: a.Keys,
 	}
@@ -108,7 +108,7 @@ func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 	s.Resumable = nodeState == Unverified
 	s.Open = nodeState.IsOpen()
 	s.Curable = nodeState == Retryable || (nodeState.IsOpen() && !f.Local)
-	s.Blocks = slices.ContainsFunc(l.proof(f.Wanted.Version).Trials, func(t inventory.Trial) bool {
+	s.Blocks = slices.ContainsFunc(l.proof(f.Target.Version).Trials, func(t inventory.Trial) bool {
 		c := canaryIn(t, f.ID)
 		return c != nil && c.Failure.BlamesVersion(f.Group)
 	})

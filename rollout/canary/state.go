@@ -16,7 +16,7 @@ const (
 	Healthy     State = "healthy"     // the node has returned from its last turn
 	Restarting  State = "restarting"  // a running rollout has the turn of the node
 	Interrupted State = "interrupted" // the rollout has ended, and the node may or may not have restarted
-	Unverified  State = "unverified"  // the same, but the node has begun to boot its wanted system, so only the result is missing
+	Unverified  State = "unverified"  // the same, but the node has begun to boot its target system, so only the result is missing
 	Failed      State = "failed"      // the node has not returned, and a restart would give it the same system
 	Retryable   State = "retryable"   // the node has not returned, but a restart may have another result
 
@@ -41,8 +41,8 @@ const (
 
 	// No request causes these events. The heads see them in the clock, the reports and the settings.
 	lapse      event = "lapse"       // the rollout has not renewed the turn for busyTime
-	bootBegins event = "boot begins" // the node has begun to boot its wanted system
-	correct    event = "correct"     // the wanted system is not the failed one, or the node has never loaded it
+	bootBegins event = "boot begins" // the node has begun to boot its target system
+	correct    event = "correct"     // the target system is not the failed one, or the node has never loaded it
 )
 
 // transitions has the next state for each event. An event without an entry changes nothing. A rollout renews only the turns of its
@@ -108,15 +108,15 @@ func (l *Ledger) state(f Facts) State {
 	a := l.attempt(f.ID)
 	s := storedState(a)
 	s = s.after(lapse, !IsBusy(a, l.Now))
-	s = s.after(bootBegins, bootsWanted(a, f))
+	s = s.after(bootBegins, bootsTarget(a, f))
 	return s.after(correct, isCorrected(a.Failure, f))
 }
 
-// bootsWanted reports whether a node has begun the boot of its turn, and the system of the turn is still wanted.
-func bootsWanted(a inventory.Attempt, f Facts) bool {
+// bootsTarget reports whether a node has begun the boot of its turn, and the system of the turn is still wanted.
+func bootsTarget(a inventory.Attempt, f Facts) bool {
 	hasBegun := hasReported(a, f) || f.State.State == state.Booting
 	bootsFromDisk := f.Local && a.System == inventory.System{}
-	return hasBegun && (a.System == f.Wanted || bootsFromDisk) && f.Restored == ""
+	return hasBegun && (a.System == f.Target || bootsFromDisk) && f.Restored == ""
 }
 
 // hasReported reports whether a head has heard of a node since the start of its turn. A new MAC address only deletes the last report.
@@ -127,7 +127,7 @@ func hasReported(a inventory.Attempt, f Facts) bool {
 // isCorrected reports whether a restart may have another result than the failure.
 func isCorrected(failure inventory.Failure, f Facts) bool {
 	hasOtherValues := failure.Own != "" && failure.Own != f.Own
-	return !f.Local && (failure.System != f.Wanted || hasOtherValues || failure.NoBoot)
+	return !f.Local && (failure.System != f.Target || hasOtherValues || failure.NoBoot)
 }
 
 // move applies an event to a node, and stores its changed record a. The result is false if the state does not accept the event.

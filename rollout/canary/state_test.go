@@ -50,7 +50,7 @@ func TestTransitions(t *testing.T) {
 		"restarting fail":      Retryable,   // the node has not begun a boot
 		"interrupted fail":     Retryable,   // the same
 		"unverified interrupt": Unverified,  // the boot has begun
-		"unverified correct":   Interrupted, // the boot has an unwanted system now
+		"unverified correct":   Interrupted, // the boot no longer has the target system
 	}
 	start := newSite(t, inventory.FormatVersion, basicSite)
 	for from, path := range paths {
@@ -95,7 +95,7 @@ func TestBusyNodeGetsNoTurn(t *testing.T) {
 func TestInterruptedTestIsDemanded(t *testing.T) {
 	for _, outcome := range []string{OutcomeRunning, OutcomeInterrupted} { // after SIGKILL, and after Ctrl-C
 		s := newSite(t, inventory.FormatVersion, basicSite)
-		s.pack("compute")
+		s.build("compute")
 		s.play(grant, bootBegins)
 		s.ask(TurnRequest{Check: "slurmd", Results: []TurnResult{{Node: "n1", Outcome: outcome, ByCheck: true}}})
 		s.now = s.now.Add(longPatience)

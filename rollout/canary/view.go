@@ -55,8 +55,8 @@ func (v *View) facts(name string) (Facts, bool) {
 	if status.Restored {
 		f.Restored = history.Version(n, status)
 	}
-	f.Wanted.Settings = v.settings.Shared(n)
-	f.Wanted.Version, f.Withheld = v.versions(n, f.State)
+	f.Target.Settings = v.settings.Shared(n)
+	f.Target.Version, f.Withheld = v.versions(n, f.State)
 	f.IsTargetDraft = v.aimsAtDraft(n)
 	f.Draft = f.IsTargetDraft && !f.goesBack()
 	f.Sent, _ = state.SentTo(n, status)
@@ -69,29 +69,29 @@ func (v *View) facts(name string) (Facts, bool) {
 
 // versions returns the version for a turn of a node, and Facts.Withheld.
 //
-// A rollout aims at the target version, also if it has failed: the canaries then stop the rollout, and no healthy node restarts for
+// A rollout aims at the intended version, also if it has failed: the canaries then stop the rollout, and no healthy node restarts for
 // an older version. Only a node that has got a failed version without a test goes back to the last good version.
 func (v *View) versions(n *inventory.Node, s state.NodeState) (forTurn, withheld string) {
 	g, ok := v.inv.GroupByID(n.Group)
 	if !ok {
 		return "", ""
 	}
-	target, err := v.inv.TargetVersion(g, n)
+	intended, err := v.inv.IntendedVersion(g, n)
 	if err != nil {
 		return "", ""
 	}
-	atBoot, _ := v.inv.WantedVersion(g, n)
-	if atBoot == target {
-		return target.ID, ""
+	atBoot, _ := v.inv.TargetVersion(g, n)
+	if atBoot == intended {
+		return intended.ID, ""
 	}
 	a := v.inv.Attempt(n.ID)
 	wasTested := a.System.Version == s.Version && storedState(a) == Healthy
 	hasFailedVersion := v.inv.Proof(s.Version).HasFailed(g.ID) && !wasTested
 	isGoingBack := a.System.Version == atBoot.ID && a.Open
 	if hasFailedVersion || isGoingBack {
-		return atBoot.ID, target.ID
+		return atBoot.ID, intended.ID
 	}
-	return target.ID, target.ID
+	return intended.ID, intended.ID
 }
 
 // aimsAtDraft returns Facts.IsTargetDraft.
@@ -101,8 +101,8 @@ func (v *View) aimsAtDraft(n *inventory.Node) bool {
 		return false
 	}
 	_, isPinned := inventory.PinOf(g, n)
-	target, err := v.inv.TargetVersion(g, n)
-	return err == nil && !isPinned && v.inv.IsDraft(target, g.ID)
+	intended, err := v.inv.IntendedVersion(g, n)
+	return err == nil && !isPinned && v.inv.IsDraft(intended, g.ID)
 }
 
 // change returns Facts.Change.
@@ -110,7 +110,7 @@ func (v *View) change(f Facts) string {
 	switch {
 	case f.Sent.At.IsZero():
 		return changesUnknown
-	case f.Sent.Own != f.Own && f.Sent.Shared == f.Wanted.Settings:
+	case f.Sent.Own != f.Own && f.Sent.Shared == f.Target.Settings:
 		return changesValues
 	case f.Sent.Own != f.Own:
 		return changesSettings
@@ -127,9 +127,9 @@ func isExact(a inventory.Attempt, f Facts) bool {
 	}
 	if f.Sent.At.IsZero() {
 		loaded, ok := loadedSystem(a, f)
-		return ok && a.Restart && a.Open && loaded == f.Wanted
+		return ok && a.Restart && a.Open && loaded == f.Target
 	}
-	hasVersion := f.State.Version == f.Wanted.Version || (f.State.Version == "" && f.Sent.Version == f.Wanted.Version)
+	hasVersion := f.State.Version == f.Target.Version || (f.State.Version == "" && f.Sent.Version == f.Target.Version)
 	return hasVersion && f.Sent.Own == f.Own
 }
 
@@ -151,7 +151,7 @@ func (v *View) Refusal(n *inventory.Node) string {
 	if f.Local || len(blockers) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the canary %s has not come back healthy with version %s: repeat the command with the luna of a head", nameOf(v.inv, blockers[0].Canary), f.Wanted.Version)
+	return fmt.Sprintf("the canary %s has not come back healthy with version %s: repeat the command with the luna of a head", nameOf(v.inv, blockers[0].Canary), f.Target.Version)
 }
 
 func (v *View) sample(group inventory.ID) Sample {

@@ -91,7 +91,7 @@ func FailedWith(inv *inventory.Inventory, n *inventory.Node) string {
 	}
 	return canaries(inv, inv.Proof(runs.Version), func(t inventory.Trial, c inventory.Canary) bool {
 		// The own values of a canary can fail with settings that work for other nodes.
-		blamesSettings := c.Failure.Suspect == inventory.SuspectSettings && !t.Returned
+		blamesSettings := c.Failure.Suspect == inventory.SuspectSettings && !t.BackAndHealthy
 		return c.Failure.BlamesVersion(n.Group) || (blamesSettings && (t.Settings == runs.Settings || wasSynced(t)))
 	})
 }
@@ -109,21 +109,21 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warn
 	if inv == nil {
 		return v.pinnedNodes(w, p, g)
 	}
-	wanted, _ := inv.WantedVersion(g, nil)
-	isDraft := inv.IsDraft(wanted, g.ID)
+	target, _ := inv.TargetVersion(g, nil)
+	isDraft := inv.IsDraft(target, g.ID)
 	switch {
 	case g.Version != nil:
 		w.Text += fmt.Sprintf("but the nodes of group '%s' boot it because of its pin", g.Name)
 	case isDraft:
 		w.Text += "and no version is promoted"
-	case wanted.ID == p.Version:
+	case target.ID == p.Version:
 		w.Text += "but no other version is known to be good, so every node that boots gets it"
 	case p.HasFailed(0) && image.Staged: // each group has its own
 		w.Text += "so other nodes boot the last good version of their group"
 	case p.HasFailed(0):
-		w.Text += "so other nodes boot version " + wanted.ID
+		w.Text += "so other nodes boot version " + target.ID
 	default:
-		w.Text += fmt.Sprintf("so other nodes of group '%s' boot version %s", g.Name, wanted.ID)
+		w.Text += fmt.Sprintf("so other nodes of group '%s' boot version %s", g.Name, target.ID)
 	}
 	w.Text += ". Build a corrected version"
 	if command := Rollback(inv, g, nil); command != "" {
@@ -133,11 +133,11 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warn
 	return w
 }
 
-// aimingAt returns the inventory in which a version is the target of a group, or nil. A draft is the target of the next rollout.
+// aimingAt returns the inventory in which a version is intended for a group, or nil. A draft is intended for the next rollout.
 func (v *View) aimingAt(version string, g *inventory.Group) *inventory.Inventory {
 	for _, drafts := range []bool{false, true} {
 		inv := v.inv.Aiming(inventory.Aim{Drafts: drafts})
-		if target, err := inv.TargetVersion(g, nil); err == nil && target.ID == version {
+		if intended, err := inv.IntendedVersion(g, nil); err == nil && intended.ID == version {
 			return inv
 		}
 	}
@@ -240,8 +240,8 @@ func (v *View) hasPassedLater(version string, t inventory.Trial, c inventory.Can
 		system := inventory.System{Version: other.ID, Settings: t.Settings}
 		later := v.ledger.trial(system)
 		hasPassedTest := c.Failure.Check == "" || slices.Contains(later.Checks, c.Failure.Check)
-		hasReturned := other != failed && last.System == system && last.Healthy.After(c.Failure.At)
-		if (other.Compare(failed) > 0 || hasReturned) && hasPassed(later) && hasPassedTest {
+		isBackAndHealthy := other != failed && last.System == system && last.Healthy.After(c.Failure.At)
+		if (other.Compare(failed) > 0 || isBackAndHealthy) && hasPassed(later) && hasPassedTest {
 			return true
 		}
 	}
@@ -260,16 +260,16 @@ func (v *View) areUnchanged(t inventory.Trial, c inventory.Canary, g *inventory.
 // areKnownToWork reports whether the present settings of a failed node are those with which other nodes have come up.
 func (v *View) areKnownToWork(node inventory.ID) bool {
 	n, _ := v.inv.NodeByID(node)
-	wanted := v.settings.Shared(n)
+	target := v.settings.Shared(n)
 	for p := range v.inv.Proofs() {
-		if hasPassed(v.ledger.trial(inventory.System{Version: p.Version, Settings: wanted})) {
+		if hasPassed(v.ledger.trial(inventory.System{Version: p.Version, Settings: target})) {
 			return true
 		}
 	}
 	failure := v.inv.Attempt(node).Failure
 	for peer := range v.inv.NodesOf(n.Group) {
 		sent, _ := state.SentTo(peer, state.StatusOf(v.inv, peer))
-		if peer.ID != node && sent.Shared == wanted && sent.At.Before(failure.Since) {
+		if peer.ID != node && sent.Shared == target && sent.At.Before(failure.Since) {
 			return true
 		}
 	}
@@ -279,16 +279,16 @@ func (v *View) areKnownToWork(node inventory.ID) bool {
 // unfinishedTest returns the warning about canaries whose commands have ended without a result, if there are any.
 func (v *View) unfinishedTest(p inventory.Proof, g *inventory.Group) finding.Warning {
 	names := canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
-		isOnlyKexec := c.Minor && t.Returned && c.Failure.Check == ""
+		isOnlyKexec := c.Minor && t.BackAndHealthy && c.Failure.Check == ""
 		isOver := c.Failure.Reason != "" || v.ledger.isExcused(c)
 		if isOver || isOnlyKexec || IsBusy(v.inv.Attempt(c.Node), v.ledger.Now) {
 			return false
 		}
 		f, exists := v.facts(nameOf(v.inv, c))
-		if !exists || f.Group != g.ID || f.Wanted.Settings != t.Settings {
+		if !exists || f.Group != g.ID || f.Target.Settings != t.Settings {
 			return false
 		}
-		return f.Wanted.Version == p.Version || v.aimingAt(p.Version, g) != nil
+		return f.Target.Version == p.Version || v.aimingAt(p.Version, g) != nil
 	})
 	if names == "" {
 		return none

@@ -45,8 +45,8 @@ func (c *Comparison) Need(n *inventory.Node) Need {
 	if !isKnown {
 		return Unknown
 	}
-	wanted := c.System(n)
-	needsInstallation := sent.Options != wanted.Options || sent.Plan != wanted.Plan
+	target := c.System(n)
+	needsInstallation := sent.Options != target.Options || sent.Plan != target.Plan
 	switch {
 	case needsInstallation && isLocal:
 		return Reinstall

@@ -117,7 +117,7 @@ func Record(inv *inventory.Inventory, n *inventory.Node, part string, now time.T
 		r.Files = s.Files(n)
 		r.Addresses = sentAddresses(inv, n)
 	} else {
-		r.Version = history.NewWanted(inv).Of(n)
+		r.Version = history.NewTarget(inv).Of(n)
 	}
 	return r
 }

@@ -79,13 +79,13 @@ func (l *Log) search(q Query, period, later []*inventory.Entry) []Edit {
 		})
 	}
 	edits := l.editsIn(period, rest)
-	all := q.packs(bad, edits)
+	all := q.builds(bad, edits)
 	var candidates []Edit
 	own := objectsOf(bad.inv, q.Node.ID)
 	for _, e := range l.withoutReturns(q, edits) {
 		_, isPart := bad.parts[e.Field]
 		switch {
-		case e.Field == Pack, own[e.ID] && e.Before == nil, q.OnlyNamed && !q.names(e.Field):
+		case e.Field == Build, own[e.ID] && e.Before == nil, q.OnlyNamed && !q.names(e.Field):
 		case own[e.ID] && q.names(e.Field) && !isPart:
 			all = append(all, e)
 		default:
@@ -155,14 +155,14 @@ func objectsOf(inv *inventory.Inventory, node inventory.ID) map[inventory.ID]boo
 	return own
 }
 
-// packs returns the packs since the node has followed the osimage of its bad boot.
-func (q Query) packs(bad result, edits []Edit) (all []Edit) {
-	if !q.names(Pack) {
+// builds returns the builds since the node has followed the osimage of its bad boot.
+func (q Query) builds(bad result, edits []Edit) (all []Edit) {
+	if !q.names(Build) {
 		return nil
 	}
 	then := bad
 	for i, e := range slices.Backward(edits) {
-		if e.Field != Pack || history.PackedImage(*e.Change) != bad.follows {
+		if e.Field != Build || history.BuiltImage(*e.Change) != bad.follows {
 			continue
 		}
 		then = q.resultIn(without(then.inv, edits[i:]))

@@ -38,8 +38,8 @@ func (e Edit) setting() setting { return setting{e.Object, e.Name, e.field.Name,
 func editsOf(entry *inventory.Entry, c *inventory.Change) []Edit {
 	e := Edit{Entry: entry, Change: c}
 	switch {
-	case history.PackedImage(*c) != 0:
-		e.Field = Pack
+	case history.BuiltImage(*c) != 0:
+		e.Field = Build
 		e.Item = c.Name
 		return []Edit{e}
 	case c.Object == "file":
@@ -134,7 +134,7 @@ func without(inv *inventory.Inventory, edits []Edit) *inventory.Inventory {
 	for _, e := range slices.Backward(edits) {
 		present := tx.WithID(e.Object, e.ID)
 		switch {
-		case present == nil && e.After != nil: // a pack, or the object was deleted later
+		case present == nil && e.After != nil: // a build, or the object was deleted later
 		case e.field.Index != nil:
 			tx.Put(e.withOldValue(present))
 		case e.before != nil:

@@ -15,7 +15,7 @@ const (
 	Files    = "files"
 	Accounts = "accounts"
 	Vars     = "vars" // have an effect only through the files
-	Pack     = "pack"
+	Build    = "pack"
 	Boot     = "boot" // the whole boot script and the whole plan, apart from the BMC
 )
 
@@ -24,7 +24,7 @@ type result struct {
 	inv     *inventory.Inventory
 	parts   map[string]any // of the boot script, the plan and the version, by their names in Query.Fields
 	setup   templates.Sample
-	follows inventory.ID // osimage whose packs reach the node; 0 with a pin
+	follows inventory.ID // osimage whose builds reach the node; 0 with a pin
 }
 
 func (q Query) resultIn(inv *inventory.Inventory) result {
@@ -32,12 +32,12 @@ func (q Query) resultIn(inv *inventory.Inventory) result {
 	o := boot.OutlineOf(inv, n)
 	r := result{inv: inv, setup: templates.NewSample(inv, n, q.Paths)}
 	var pin inventory.Pin
-	var withdrawn string
+	var rolledBack string
 	if g, ok := inv.GroupByID(n.Group); ok {
 		pin, _ = inventory.PinOf(g, n)
 		if image, ok := inv.OSImageByID(g.OSImage); ok && pin.Version == "" {
 			r.follows = image.ID
-			withdrawn = image.Withdrawn
+			rolledBack = image.RolledBack
 		}
 	}
 	whole := o.Plan
@@ -45,9 +45,9 @@ func (q Query) resultIn(inv *inventory.Inventory) result {
 	whole.Group = "" // a new name breaks nothing
 	whole.OSImage = ""
 	r.parts = map[string]any{
-		Boot: []any{o.Script(), whole}, "kernopts": o.Args, "interfaces": o.Plan.Interfaces, "version": pin.Version, "withdrawn": withdrawn,
+		Boot: []any{o.Script(), whole}, "kernopts": o.Args, "interfaces": o.Plan.Interfaces, "version": pin.Version, "withdrawn": rolledBack,
 		"prescript": o.Plan.PreScript, "partscript": o.Plan.PartScript, "postscript": o.Plan.PostScript,
-		Files: nil, Accounts: nil, Vars: nil, Pack: nil, // are compared in other ways
+		Files: nil, Accounts: nil, Vars: nil, Build: nil, // are compared in other ways
 	}
 	return r
 }

@@ -17,11 +17,11 @@ func Audience(inv *inventory.Inventory, v *inventory.ImageVersion) string {
 // Moves says which version each group of an osimage boots after a change.
 func Moves(before, after *inventory.Inventory, image inventory.ID) string {
 	return byGroup(after, image, func(g *inventory.Group) string {
-		is, err := after.WantedVersion(g, nil)
+		is, err := after.TargetVersion(g, nil)
 		if err != nil {
 			return "have no version to boot"
 		}
-		if was, err := before.WantedVersion(g, nil); err == nil && was.ID != is.ID {
+		if was, err := before.TargetVersion(g, nil); err == nil && was.ID != is.ID {
 			return "change from version " + was.ID + " to " + is.ID
 		}
 		return "keep version " + is.ID
@@ -52,10 +52,10 @@ func byGroup(inv *inventory.Inventory, image inventory.ID, describe func(*invent
 }
 
 func outlook(inv *inventory.Inventory, g *inventory.Group, v *inventory.ImageVersion) string {
-	wanted, err := inv.WantedVersion(g, nil)
+	target, err := inv.TargetVersion(g, nil)
 	image, _ := inv.OSImageByID(g.OSImage)
 	switch {
-	case err == nil && wanted.ID == v.ID:
+	case err == nil && target.ID == v.ID:
 		return "get it at their next installation"
 	case g.Version != nil:
 		return "stay pinned to version " + *g.Version
@@ -64,9 +64,9 @@ func outlook(inv *inventory.Inventory, g *inventory.Group, v *inventory.ImageVer
 	case err != nil:
 		return "have no version to boot"
 	case inv.AwaitsCanary(v, g):
-		return "keep version " + wanted.ID + " until this one is promoted for them"
+		return "keep version " + target.ID + " until this one is promoted for them"
 	}
-	return "get version " + wanted.ID
+	return "get version " + target.ID
 }
 
 // OfBuild returns who gets a published version as soon as enough heads have it, and a warning if the version before it has failed.

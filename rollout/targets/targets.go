@@ -15,7 +15,7 @@ import (
 // Warnings returns the warnings about a command that gives nodes a failed, rolled-back or unpromoted version.
 func Warnings(c inventory.Command, before, after *inventory.Inventory) ([]string, error) {
 	promotion, isPromotion := c.(inventory.PromoteVersion)
-	ch := change{before: before, after: after, subjects: map[string]*subjects{}, promotes: isPromotion && promotion.Withdrawn == nil}
+	ch := change{before: before, after: after, subjects: map[string]*subjects{}, promotes: isPromotion && promotion.RolledBack == nil}
 	if before.Revision("osimage") != after.Revision("osimage") || before.Revision("group") != after.Revision("group") {
 		for g := range after.Groups() {
 			was, _ := before.GroupByID(g.ID)
@@ -70,7 +70,7 @@ func (c *change) compareNode(n *inventory.Node) {
 
 // compare notes a new and doubtful target version of a node, or of a group if the nodes are nil. A new object has no old group.
 func (c *change) compare(oldGroup *inventory.Group, oldNode *inventory.Node, g *inventory.Group, n *inventory.Node) {
-	v, err := c.after.TargetVersion(g, n)
+	v, err := c.after.IntendedVersion(g, n)
 	if err != nil {
 		return
 	}
@@ -78,19 +78,19 @@ func (c *change) compare(oldGroup *inventory.Group, oldNode *inventory.Node, g *
 	failedOn := c.failedOn(v, g)
 	if oldGroup != nil {
 		_, wasPinned := inventory.PinOf(oldGroup, oldNode)
-		old, _ := c.before.TargetVersion(oldGroup, oldNode)
+		old, _ := c.before.IntendedVersion(oldGroup, oldNode)
 		forcesFailed := failedOn != "" && isPinned && !wasPinned
 		if old != nil && old.ID == v.ID && !forcesFailed {
 			return
 		}
 	}
-	wanted, _ := c.after.WantedVersion(g, n)
+	target, _ := c.after.TargetVersion(g, n)
 	wasDraft := c.before.IsDraft(v, g.ID) && !c.promotes && !c.regains(g, v)
 	switch {
-	case failedOn != "" && wanted.ID == v.ID:
+	case failedOn != "" && target.ID == v.ID:
 		c.add(g, n, fmt.Sprintf("will boot version %s, which has failed on %s", v.ID, failedOn))
 	case failedOn != "" && n == nil:
-		c.add(g, n, fmt.Sprintf("will boot version %s in place of version %s, which has failed on %s", wanted.ID, v.ID, failedOn))
+		c.add(g, n, fmt.Sprintf("will boot version %s in place of version %s, which has failed on %s", target.ID, v.ID, failedOn))
 	case failedOn == "" && (wasDraft || c.after.IsDraft(v, g.ID)):
 		c.add(g, n, fmt.Sprintf("will boot version %s, which has not been promoted", v.ID))
 	}
@@ -126,11 +126,11 @@ func (c *change) add(g *inventory.Group, n *inventory.Node, text string) {
 func endedRollbacks(before, after *inventory.Inventory) (warnings []string) {
 	for o := range after.OSImages() {
 		was, existed := before.OSImageByID(o.ID)
-		if !existed || was.Withdrawn == o.Withdrawn {
+		if !existed || was.RolledBack == o.RolledBack {
 			continue
 		}
 		for _, v := range after.SortedVersions(o.ID) {
-			if was.IsWithdrawn(v.ID) && !o.IsWithdrawn(v.ID) {
+			if was.IsRolledBack(v.ID) && !o.IsRolledBack(v.ID) {
 				warnings = append(warnings, fmt.Sprintf("version %s of osimage '%s' is no longer rolled back: %s", v.ID, o.Name, Audience(after, v)))
 			}
 		}

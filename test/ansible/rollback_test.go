@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// rollback verifies the options rollback_to and rebuild, and the warning of a pack whose result is a withdrawn version.
+// rollback verifies the options rollback_to and rebuild, and the warning of a build whose result is a rolled-back version.
 func rollback(t *testing.T, p *player, tree string) {
 	makeTree(t, tree)
 	task := func(option string, value any) map[string]any {

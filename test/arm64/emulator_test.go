@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// TestWithoutEmulator packs a tree whose shell cannot run on the head, with the installer from make build.
+// TestWithoutEmulator builds a tree whose shell cannot run on the head, with the installer from make build.
 func TestWithoutEmulator(t *testing.T) {
 	l := labtest.New(t, "noemu")
 	bin, err := site.Bin()
@@ -26,11 +26,11 @@ func TestWithoutEmulator(t *testing.T) {
 	c.luna("osimage", "add", "arm", "-p", tree)
 	c.luna("network", "add", "cluster", "-N", site.Network.String())
 	c.luna("group", "add", "arm", "-o", "arm", "-N", "cluster")
-	pack := func() (string, error) {
+	build := func() (string, error) {
 		out, err := c.head.Command(t.Context(), filepath.Join(bin, "luna"), "--server", "unix://"+c.head.Socket(), "osimage", "pack", "arm").CombinedOutput()
 		return string(out), err
 	}
-	out, err := pack()
+	out, err := build()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -39,7 +39,7 @@ func TestWithoutEmulator(t *testing.T) {
 
 	_, err = c.head.LunaIn(t.Context(), "true", "group", "change", "arm", "--postscript")
 	must(t, err)
-	if out, err = pack(); err == nil {
+	if out, err = build(); err == nil {
 		t.Error("a version without dracut was packed for a group with a postscript")
 	}
 	c.contains(out, "install qemu-user-static", "group 'arm' runs its postscript")

@@ -62,7 +62,7 @@ func TestNodesBootWhileHeadsAreKilled(t *testing.T) {
 	})
 }
 
-// newCluster returns a cluster of three heads with DHCP, the packed image of a small Debian on each
+// newCluster returns a cluster of three heads with DHCP, the built image of a small Debian on each
 // head, and nodes for the image. The result tree is the directory of the image.
 func newCluster(t *testing.T, name string) (s *site.Site, tree string) {
 	t.Helper()

@@ -37,7 +37,7 @@ type wire struct {
 	seen func(frame) // called for each packet, may be nil
 }
 
-// newWire starts to observe the packets, until the test ends.
+// newSegment starts to observe the packets, until the test ends.
 func newWire(t *testing.T, s *site.Site) *wire {
 	t.Helper()
 	w := &wire{}

@@ -235,7 +235,7 @@ func (h *fakeHead) machines(*http.Request) any {
 
 func (h *fakeHead) status(*http.Request) any {
 	s := api.ClusterStatus{Asked: "h1", Leader: "h1", Voters: 3, Alive: 2, Quorum: 2, Warnings: []string{"h3: does not answer since 03:02:10"}}
-	s.Armed = []api.ArmedNodes{{Nodes: []string{nameOf(1), nameOf(2)}, Erases: "the installed system"}}
+	s.PendingWipes = []api.ArmedNodes{{Nodes: []string{nameOf(1), nameOf(2)}, Erases: "the installed system"}}
 	for i, state := range []string{"alive", "alive", "failed"} {
 		s.Heads = append(s.Heads, api.Head{
 			Name: fmt.Sprintf("h%d", i+1), Address: netip.AddrFrom4([4]byte{10, 30, 255, byte(254 - i)}), State: state, Version: "2.1",

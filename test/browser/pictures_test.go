@@ -83,7 +83,7 @@ type studio struct {
 	tab  *tab
 }
 
-// newStudio starts three heads with a network and a packed osimage. No kernel starts, so the image has only filler.
+// newStudio starts three heads with a network and a built osimage. No kernel starts, so the image has only filler.
 func newStudio(t *testing.T) *studio {
 	l := labtest.New(t, "pictures")
 	must(t, site.StubInstaller(l))

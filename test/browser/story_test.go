@@ -60,8 +60,8 @@ func (s story) luna(line string) {
 	}
 }
 
-// pack publishes a version whose ID repeats a digit.
-func (s story) pack(digit string) string {
+// build publishes a version whose ID repeats a digit.
+func (s story) build(digit string) string {
 	temp := filepath.Join(s.head.Config.DataDir, "artifacts", "new")
 	written := os.WriteFile(temp, []byte(digit), 0o600)
 	d, described := swarm.Describe(s.Context(), temp, "file")
@@ -134,11 +134,11 @@ func TestNormalBootsAreNoProblem(t *testing.T) {
 		}
 		look(booting)
 	}
-	boot(inventory.Status{Version: s.pack("1")}, `boot.address boot.request install.request install.prescript install.setupbmc install.checkdisks
+	boot(inventory.Status{Version: s.build("1")}, `boot.address boot.request install.request install.prescript install.setupbmc install.checkdisks
 		install.partscript install.download install.unpack install.setnet install.postscript install.success`)
 	look(current)
 
-	second := s.pack("2")
+	second := s.build("2")
 	look(outdated)
 	restart(second)
 	boot(inventory.Status{Version: second}, "install.request install.success")
@@ -155,7 +155,7 @@ func TestNormalBootsAreNoProblem(t *testing.T) {
 func TestOfferedCommandsWork(t *testing.T) {
 	heads := agenttest.Mesh(t, 3)
 	s := newStory(t, heads[0])
-	version := s.pack("1")
+	version := s.build("1")
 	s.luna("cluster credential rita --role reader")
 	s.luna("node set n1 comment=first")
 	s.luna("node set n1 comment=second")

@@ -47,7 +47,7 @@ func TestTable(t *testing.T) {
 	s.luna("group add gpu -o compute -N cluster")
 	s.luna("node add n[2-120] -g compute")
 	s.luna("node add gpu[1-2] -g gpu")
-	s.record(inventory.Status{Stage: "install.partscript", Version: s.pack("1"), Failed: true, Message: noDisk})
+	s.record(inventory.Status{Stage: "install.partscript", Version: s.build("1"), Failed: true, Message: noDisk})
 	s.show("#/nodes", "n1 F failed compute compute 11111111 10.30.0.1 52:54:00:00:00:01")
 
 	s.sortAndTurnPages()

@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 
-// TestBoot follows an administrator who sets root=compressed after the pack. The node boots with each initrd, restarts, and
+// TestBoot follows an administrator who sets root=compressed after the build. The node boots with each initrd, restarts, and
 // runs without the head. TestSELinux in package test boots a compressed root with SELinux.
 func TestBoot(t *testing.T) {
 	soak.Only(t, "an emulated machine needs minutes for two boots")

@@ -14,7 +14,7 @@ import (
 // installApptainer creates the content of /opt/apptainer in the directory $1.
 const installApptainer = `micromamba create --yes --quiet --always-copy --override-channels -c conda-forge -p "$1" --relocate-prefix /opt/apptainer apptainer >&2`
 
-// prepareTree adds a container to the tree $1, as a directory and as an archive. It removes large drivers, which only slow the pack down.
+// prepareTree adds a container to the tree $1, as a directory and as an archive. It removes large drivers, which only slow the build down.
 const prepareTree = `cd "$1"
 mkdir -p srv/box/bin srv/box/etc
 cp usr/bin/busybox srv/box/bin/sh

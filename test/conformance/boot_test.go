@@ -66,7 +66,7 @@ var bootChecks = []check{
 		d.code("400", "/luna?step=nosuch")
 	}},
 	{"check 65: a known MAC address in hwdata gets the boot script", 1, func(d *shell) {
-		d.pack()
+		d.build()
 		d.ok("luna osimage change compute -o 'console=ttyS0 quiet'", "luna node change node001 --mac "+mac)
 		script := d.ok(curl("/luna?step=discovery&hwdata=asset|52:54:00:00:00:99||" + mac + "|&ticket=" + d.ticket("node001")))
 		args(d, script, "root=luna", "luna.bootproto=static", "luna.mac="+mac, "luna.ip=10.30.0.1/16",
@@ -74,7 +74,7 @@ var bootChecks = []check{
 		d.reported("boot.request")
 	}},
 	{"check 66: unknown MAC addresses and nodes are refused, and syslinux is supported", 1, func(d *shell) {
-		d.pack()
+		d.build()
 		d.ok("luna node change node001 --mac " + mac)
 		ticket := "&ticket=" + d.ticket("node001")
 		d.code("403", "/luna?step=discovery&hwdata="+mac)
@@ -88,12 +88,12 @@ var bootChecks = []check{
 		}
 	}},
 	{"check 67: a request without a boot ticket assigns no name", 2, func(d *shell) {
-		d.pack()
+		d.build()
 		d.code("403", "/luna?step=discovery&node=node002&hwdata=asset|52:54:00:AA:BB:07|")
 		d.rows("luna node show node002", "mac", "-")
 	}},
 	{"check 68: a node without a MAC address boots with DHCP", 1, func(d *shell) {
-		d.pack()
+		d.build()
 		script := d.ok("luna node show node001 --script boot")
 		args(d, script, "root=luna", "luna.bootproto=dhcp", "luna.node=node001")
 		if strings.Contains(script, "luna.ip=") {
@@ -101,7 +101,7 @@ var bootChecks = []check{
 		}
 	}},
 	{"check 69: localboot boots from the disk", 1, func(d *shell) {
-		d.pack()
+		d.build()
 		d.ok("luna node change node001 --localboot y --mac " + mac)
 		script := d.ok(curl("/luna?step=discovery&hwdata=" + mac + "&ticket=" + d.ticket("node001")))
 		if !strings.Contains(script, "sanboot") || strings.Contains(script, "root=luna") || strings.Contains(script, "kernel") {
@@ -112,7 +112,7 @@ var bootChecks = []check{
 		d.code("400", "/luna?step=install")
 		d.code("400", "/luna?step=install&node=nosuch")
 		d.code("404", "/luna?step=install&node=node001")
-		d.pack()
+		d.build()
 		d.ok("luna bmcsetup change base -p Xcalvin")
 		d.code("200", "/luna?step=install&node=node001")
 		for _, line := range []string{curl("/luna?step=install&node=node001"), "luna node show node001 --script install"} {
@@ -126,7 +126,7 @@ var bootChecks = []check{
 	{"check 71: node show prints the reported stage", 1, func(d *shell) {
 		d.fields("luna node show node001", "name group interfaces localboot mac port service setupbmc switch comment")
 		d.code("200", "/luna?step=install&node=node001&status=install.unpack") // ignored, because the request has no token
-		d.pack()
+		d.build()
 		d.ok("luna node change node001 --mac " + mac)
 		token := d.bearer()
 		d.reported("boot.request")

@@ -79,7 +79,7 @@ var bugChecks = []check{
 		}
 	}},
 	{"bug 9: torrent_if does not break the install script", 1, func(d *shell) {
-		d.pack()
+		d.build()
 		d.ok("luna group change compute --torrent_if BOOTIF")
 		d.code("200", "/luna?step=install&node=node001")
 		d.ok("luna node show node001 --script install | bash -n")
@@ -87,7 +87,7 @@ var bugChecks = []check{
 	{"bug 11: a node with only an IPv6 address gets a boot script", fixture, func(d *shell) {
 		d.ok("luna network add -n six -N fd00:1:: -P 64", "luna network set six gateway=fd00:1::1", "luna group add -n six -o compute -N six", "luna node add -g six -n v6",
 			"luna node change v6 --mac "+mac)
-		d.pack()
+		d.build()
 		args(d, d.ok("luna node show v6 --script boot"), "root=luna", "luna.node=v6")
 		d.code("200", "/luna?step=install&node=v6")
 	}},
@@ -138,7 +138,7 @@ var moreBugChecks = []check{
 		d.fails(1, "eth1", "luna group change compute -i eth1 --delnet cluster")
 	}},
 	{"bug 20: scrape works, and the tracker does not return stopped peers", 1, func(d *shell) {
-		d.packTorrent()
+		d.buildTorrent()
 		d.code("200", "/scrape")
 		peers := func() int {
 			return strings.Count(d.ok("curl -sf '"+announce(d, "&left=5&compact=0")+"'"), "2:ip")
@@ -158,7 +158,7 @@ var moreBugChecks = []check{
 		}
 	}},
 	{"bug 21: the tracker returns a failure reason and limits numwant", 1, func(d *shell) {
-		d.packTorrent()
+		d.buildTorrent()
 		for _, path := range []string{"/announce", "/announce?info_hash=short&peer_id=" + strings.Repeat("x", 20) + "&port=1"} {
 			d.code("200", path)
 			d.has(curl(path), "14:failure reason")
@@ -167,7 +167,7 @@ var moreBugChecks = []check{
 	}},
 	{"bug 22: an unknown step gets status 400", bare, func(d *shell) { d.code("400", "/luna?step=nosuch") }},
 	{"bug 24: MAC addresses in upper case are recognized", 1, func(d *shell) {
-		d.pack()
+		d.build()
 		d.ok("luna node change node001 --mac " + strings.ToUpper(mac))
 		d.code("200", "/luna?step=discovery&hwdata=x&ticket="+d.ticket("node001"))
 	}},
@@ -237,10 +237,10 @@ var moreBugChecks = []check{
 	}},
 }
 
-// packTorrent packs the image and stores the torrent in $D/t.
-func (d *shell) packTorrent() {
+// buildTorrent builds the image and stores the torrent in $D/t.
+func (d *shell) buildTorrent() {
 	d.Helper()
-	d.pack()
+	d.build()
 	sha := decode[struct{ Versions []struct{ SHA256 string } }](d, "luna osimage show compute -o json").Versions[0].SHA256
 	d.ok("luna node change node001 --mac " + mac)
 	token := d.bearer()

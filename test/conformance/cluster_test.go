@@ -34,7 +34,7 @@ var clusterChecks = []check{
 		d.fails(2, "frontend_https", "luna cluster change --frontend_https maybe")
 		d.ok("luna cluster change --frontend_https yes")
 		d.rows("luna cluster show", "frontend_https", "yes")
-		d.pack()
+		d.build()
 		d.has("luna node show node001 --script boot", "https://"+frontend)
 	}},
 	{"check 55: makedhcp refuses an impossible range and keeps the old range", 3, func(d *shell) {

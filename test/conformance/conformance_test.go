@@ -68,9 +68,9 @@ func (d *shell) prepare(nodes int) {
 	}
 }
 
-// pack packs the image with the initrd in the tree, because dracut is slow. Package test verifies that an initrd from
+// build builds the image with the initrd in the tree, because dracut is slow. Package test verifies that an initrd from
 // dracut boots.
-func (d *shell) pack() {
+func (d *shell) build() {
 	d.Helper()
 	d.ok("luna osimage pack compute -c")
 }

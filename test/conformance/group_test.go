@@ -65,7 +65,7 @@ var groupChecks = []check{
 		d.rows("luna group show compute", "bmcsetup", "[base]")
 	}},
 	{"check 34: the host name has the domain of the group", 1, func(d *shell) {
-		d.pack()
+		d.build()
 		hostname := func(want string) {
 			d.Helper()
 			d.has("luna node show node001 --script boot", " luna.hostname="+want+" ")

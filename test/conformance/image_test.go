@@ -59,7 +59,7 @@ var imageChecks = []check{
 		d.rows("luna osimage show compute", "kernopts", "", "kernver", kernel)
 	}},
 	{"check 73: the heads serve the files of a packed osimage", 1, func(d *shell) {
-		d.pack()
+		d.build()
 		row := map[string]string{}
 		for _, r := range readTable(d, d.ok("luna osimage show compute")) {
 			row[r[0]] = r[1]
@@ -71,7 +71,7 @@ var imageChecks = []check{
 		d.prints("for "+kernel+"\n", "curl -sf http://"+frontend+":7050/boot/compute-initramfs-"+kernel)
 	}},
 	{"check 74: the torrent has the tracker, and the tracker returns the heads", 1, func(d *shell) {
-		d.packTorrent()
+		d.buildTorrent()
 		d.has("cat $D/t", "http://"+frontend+":7050/announce")
 		answer := d.ok("curl -sf '" + announce(d, "&left=1&compact=1") + "'")
 		if !strings.Contains(answer, "5:peers6:") {
@@ -79,7 +79,7 @@ var imageChecks = []check{
 		}
 	}},
 	{"osimage pack -i and -b keep the other files", 1, func(d *shell) {
-		d.pack()
+		d.build()
 		before := d.ok("luna osimage show compute -o json")
 		d.ok("echo more > $IMG/etc-more", "luna osimage pack compute -i", "rm $IMG/etc-more", "luna osimage pack compute -b -c")
 		if d.ok("luna osimage show compute -o json") == before {
@@ -94,7 +94,7 @@ var imageChecks = []check{
 		d.fails(255, "Path belongs to osimage 'two'", "luna osimage clone compute -t three -p $D/two")
 	}},
 	{"decision 8: osimage sync and cluster sync exit with 0", 1, func(d *shell) {
-		d.pack()
+		d.build()
 		d.ok("luna osimage sync compute", "luna osimage sync -n compute", "luna cluster sync")
 	}},
 }

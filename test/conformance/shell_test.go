@@ -61,7 +61,7 @@ const (
 	oldKernel = "5.14.0-70.el9.x86_64"
 )
 
-// lineTimeout is the timeout of a command line. On a busy machine, packing a Debian image takes 30 s.
+// lineTimeout is the timeout of a command line. On a busy machine, building a Debian image takes 30 s.
 const lineTimeout = 3 * time.Minute
 
 // shell runs command lines on a head. Environment variables: $IMG is a tree with kernels, $P is the path of the

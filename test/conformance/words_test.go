@@ -10,7 +10,7 @@ var wordChecks = []check{
 		d.fails(255, "Available kernels are '[", "luna osimage add -n two -p $D/tree -k 9.9.9")
 	}},
 	{"the rows of osimage show for a packed osimage", 1, func(d *shell) {
-		d.pack()
+		d.build()
 		d.fields("luna osimage show compute", "name dracutmodules grab_exclude_list grab_filesystems initrdfile kernfile kernmodules kernopts kernver path tarball torrent comment")
 	}},
 	{"the rows of network show with a DHCP range", 1, func(d *shell) {

@@ -1,5 +1,5 @@
 // Command demo shows a complete deployment with the real programs. Three heads form a cluster and
-// pack a small Debian image. An emulated machine boots from the image by PXE, together with four
+// build a small Debian image. An emulated machine boots from the image by PXE, together with four
 // simulated nodes. During the downloads, the demo kills the head holding DHCP. The exit status is 0
 // only if the five nodes have the image and the machine reaches the login prompt with the correct
 // name and address.

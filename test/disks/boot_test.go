@@ -82,7 +82,7 @@ func TestDefaultLayout(t *testing.T) {
 	c.await("why "+node, `No problem|is up`)
 }
 
-// TestScratch boots a diskless node twice, with a RAID 0 for scratch and for a kept file system.
+// TestScratch boots a diskless node twice, with a RAID 0 for scratch and for a preserved file system.
 func TestScratch(t *testing.T) {
 	layout := labtest.CodeBlocks(t, page, "Local scratch", 1)[0] + "    - {mount: /cache, size: 100M, keep: true}\n"
 	c := newCluster(t, "disks="+layout)

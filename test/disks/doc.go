@@ -1,2 +1,2 @@
-// Package disks tests declared disks on emulated machines with NVMe and USB disks. The tests run with make soak.
+// Package disks tests disk layouts on emulated machines with NVMe and USB disks. The tests run with make soak.
 package disks

@@ -35,7 +35,7 @@ var (
 	mac  = net.HardwareAddr{0x52, 0x54, 0, 0, 0, 1}
 )
 
-// cluster has one head, the packed osimage and the group "compute", and one node.
+// cluster has one head, the built osimage and the group "compute", and one node.
 type cluster struct {
 	*site.Site
 	t   *testing.T

@@ -42,7 +42,7 @@ type wire struct {
 	machines map[string]*client
 }
 
-// newWire adds a host to a network of the lab and listens for DHCP answers. The default network is
+// newSegment adds a host to a network of the lab and listens for DHCP answers. The default network is
 // "lan".
 func (m *mesh) newWire(tb testing.TB, network, name string) *wire {
 	tb.Helper()

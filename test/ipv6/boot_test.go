@@ -13,7 +13,7 @@ import (
 // TestPXE boots a node whose DHCP server fails while iPXE still waits for DHCPv4. Another head must then send the first script.
 func TestPXE(t *testing.T) {
 	c := newCluster(t, "pxe6", labtest.SmallKexecTree(t))
-	c.pack()
+	c.build()
 	m := c.switchOn(node001(lab.UEFI))
 	m.wait(`(?s)Start PXE over IPv6.*NBP file downloaded successfully.*Configuring`)
 	holder := c.holder("cluster")
@@ -29,7 +29,7 @@ func TestPXE(t *testing.T) {
 func TestHTTPBoot(t *testing.T) {
 	soak.Only(t, reason)
 	c := newCluster(t, "http6", labtest.SmallKexecTree(t))
-	c.pack()
+	c.build()
 	holder := c.holder("cluster")
 	m := c.switchOn(node001(lab.UEFIHTTP))
 	m.wait(`(?s)URI: http://\[fd00:30::\S+\.efi\s.*iPXE initialising`)
@@ -42,7 +42,7 @@ func TestHTTPBoot(t *testing.T) {
 func TestUnknownMachine(t *testing.T) {
 	soak.Only(t, reason)
 	c := newCluster(t, "unknown6", labtest.SmallKexecTree(t))
-	c.pack()
+	c.build()
 	c.shell(labtest.CodeBlocks(t, page, "Unknown machines", 1)[0])
 	m := c.switchOn(lab.MachineConfig{Name: "node002", MAC: mac(2), Firmware: lab.UEFI, OnlyIPv6: true})
 	m.wait(`Enter the name of this node`)
@@ -63,7 +63,7 @@ func TestSecureBoot(t *testing.T) {
 		t.Run(firmware.String(), func(t *testing.T) {
 			c := newCluster(t, "secure6", tree)
 			c.luna("group", "set", "compute", "secureboot=grub")
-			c.pack()
+			c.build()
 			config := node001(firmware)
 			config.SecureBoot = true
 			config.MemoryMiB = 1536
@@ -109,7 +109,7 @@ func (c cluster) addIPv4(settings ...string) {
 func TestBothFamilies(t *testing.T) {
 	soak.Only(t, reason)
 	c := newCluster(t, "both", labtest.SmallKexecTree(t))
-	c.pack()
+	c.build()
 	c.addIPv4("dhcp_range=10.30.128.1-10.30.128.99")
 	c.luna("group", "add", "both", "-o", "compute", "-N", "four")
 	c.luna("group", "set", "both", "BOOTIF.6=cluster")
@@ -132,7 +132,7 @@ func TestBothFamilies(t *testing.T) {
 func TestBootTimes(t *testing.T) {
 	soak.Only(t, "a measurement with two boots")
 	c := newCluster(t, "times", labtest.SmallKexecTree(t))
-	c.pack()
+	c.build()
 	table := "seconds after power-on:\nfamily   iPXE  script  installer  login\n"
 	measure := func(family string, config lab.MachineConfig) {
 		m := c.switchOn(config)

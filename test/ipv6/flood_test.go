@@ -69,7 +69,7 @@ func (c cluster) logSizes(h *site.Head) (entries, lines int) {
 func TestFlood(t *testing.T) {
 	const pool, invented = 256, 20000
 	c := newCluster(t, "flood6", labtest.SmallKexecTree(t))
-	c.pack()
+	c.build()
 	c.says("more than 4096 addresses", "network", "set", "cluster", "dhcp_range=fd00:30::1:0-fd00:30::ffff:ffff:ffff")
 	c.luna("network", "set", "cluster", "dhcp_range=fd00:30::8000-fd00:30::80ff")
 	node, err := c.Lab.Node(t.Context(), lab.NodeConfig{Name: "node001", MAC: mac(1), Firmware: lab.UEFI, IPv6: true})

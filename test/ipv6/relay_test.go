@@ -53,7 +53,7 @@ func (c cluster) addRack() lab.MachineConfig {
 func TestRelay(t *testing.T) {
 	soak.Only(t, reason)
 	c := newCluster(t, "relay6", labtest.SmallKexecTree(t))
-	c.pack()
+	c.build()
 	m := c.switchOn(c.addRack())
 	holder := c.holder("rack4")
 	m.wait(`iPXE initialising`)

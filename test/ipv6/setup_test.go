@@ -35,7 +35,7 @@ type cluster struct {
 	keys string // directory with root/.ssh
 }
 
-// newCluster returns a cluster with the network, the group and the node of the manual. The osimage is not packed.
+// newCluster returns a cluster with the network, the group and the node of the manual. The osimage is not built.
 func newCluster(t *testing.T, name, tree string) cluster {
 	t.Helper()
 	s, err := site.NewIn(t.Context(), labtest.New(t, name), sitetest.Bin(t), 3, site.Network6)
@@ -48,8 +48,8 @@ func newCluster(t *testing.T, name, tree string) cluster {
 	return c
 }
 
-// pack packs the osimage, and gives root an SSH key.
-func (c cluster) pack() {
+// build builds the osimage, and gives root an SSH key.
+func (c cluster) build() {
 	c.t.Helper()
 	key := filepath.Join(c.keys, "root/.ssh/id_ed25519")
 	must(c.t, os.MkdirAll(filepath.Dir(key), 0o700))

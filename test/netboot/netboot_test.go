@@ -83,7 +83,7 @@ func (c cluster) startBMC() *bmcsim.Sim {
 	return bmcsim.StartOn(c, host, netip.AddrPortFrom(address, 623), "admin", "sesame")
 }
 
-// TestMemtestOnce starts memtest with a BIOS and with UEFI. Outside of the soak, the osimage is not packed, so the next boot only
+// TestMemtestOnce starts memtest with a BIOS and with UEFI. Outside of the soak, the osimage is not built, so the next boot only
 // asks for it.
 func TestMemtestOnce(t *testing.T) {
 	c := newCluster(t, "nbm")

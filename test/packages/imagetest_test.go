@@ -105,7 +105,7 @@ func imageTest(t *testing.T, dist string) {
 	}
 	t.Run("FailedPack", func(t *testing.T) {
 		soak.Only(t, "another pack and another boot need a minute")
-		failedPack(h.in(t))
+		failedBuild(h.in(t))
 	})
 }
 
@@ -151,8 +151,8 @@ func killed(h tester) {
 	}
 }
 
-// failedPack verifies that a node gets the old version during and after a failed test.
-func failedPack(h tester) {
+// failedBuild verifies that a node gets the old version during and after a failed test.
+func failedBuild(h tester) {
 	var old api.OSImage
 	must(h.t, json.Unmarshal([]byte(h.run("luna", "osimage", "show", "compute", "-o", "json")), &old))
 	node, err := h.lab.Node(h.t.Context(), lab.NodeConfig{Name: "node001", MAC: []byte{0x52, 0x54, 0, 0, 0, 1}})
@@ -230,11 +230,11 @@ func TestGoodImages(t *testing.T) {
 			h.t.Error("the test has a warning")
 		}
 	}
-	pack := labtest.CodeBlocks(t, testPage, "Test before nodes get a version", 1)[0]
+	build := labtest.CodeBlocks(t, testPage, "Test before nodes get a version", 1)[0]
 	t.Run("Debian13", func(t *testing.T) {
 		recipe := labtest.Recipe{Suite: "trixie", Disk: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed"}}
 		h := newTester(t, dist, recipe.Tree(t, recipesPage))
-		pass(h, pack, `ok +root +tmpfs`)
+		pass(h, build, `ok +root +tmpfs`)
 		layout := strings.Replace(labtest.CodeBlocks(t, source+"/docs/disks.md", "Describe a disk layout", 2)[0], "xfs", "ext4", 1)
 		pass(h, "luna group set compute root=disk secureboot=grub 'disks="+layout+"'\n"+
 			`luna osimage test compute --check 'grep -c "\[UU\]" /proc/mdstat; cat /sys/kernel/security/lockdown; grep -o BOOT_IMAGE=/boot/vm /proc/cmdline || :'`,

@@ -50,7 +50,7 @@ func debs(t *testing.T, dist string) {
 		{"Files", files},
 		{"Systemd", systemd},
 		{"Service", service},
-		{"PackAndBoot", func(t *testing.T, h head) { packAndBoot(t, h, l, image, deb(t, dist, "2.0.0")) }},
+		{"PackAndBoot", func(t *testing.T, h head) { buildAndBoot(t, h, l, image, deb(t, dist, "2.0.0")) }},
 		{"ClusterShell", clusterShell},
 		{"Restrictions", restrictions},
 		{"WithoutQuorum", func(t *testing.T, h head) { withoutQuorum(t, h, l, tree, dist, deb(t, dist, "2.0.0")) }},
@@ -215,9 +215,9 @@ func service(t *testing.T, h head) {
 	}))
 }
 
-// packAndBoot verifies that the agent can pack a Debian image and serve DHCP and TFTP with the restrictions of the
+// buildAndBoot verifies that the agent can build a Debian image and serve DHCP and TFTP with the restrictions of the
 // unit. A node must get the image.
-func packAndBoot(t *testing.T, h head, l *lab.Lab, image string, debs []string) {
+func buildAndBoot(t *testing.T, h head, l *lab.Lab, image string, debs []string) {
 	const tree = "/tmp/compute" // systemd units often hide /tmp with PrivateTmp
 	h.run("sh", "-euc", `mkdir "$2"; mount --bind "$1" "$2"`, "sh", image, tree)
 	for _, args := range [][]string{
@@ -230,7 +230,7 @@ func packAndBoot(t *testing.T, h head, l *lab.Lab, image string, debs []string) 
 	} {
 		h.run(append([]string{"luna"}, args...)...)
 	}
-	h.run("sh", "-c", "test -e /dev/fuse || mknod /dev/fuse c 10 229") // as on a server; the containers of other tests pack without it
+	h.run("sh", "-c", "test -e /dev/fuse || mknod /dev/fuse c 10 229") // as on a server; the containers of other tests build without it
 	start := time.Now()
 	h.run("luna", "osimage", "change", "compute", "--kernmodules", "ipmi_si,virtio_net,mlx_en,igb_uio")
 	out, err := h.Run(labtest.Context(t, 3*time.Minute), "sh", "-c", "luna osimage build compute 2>&1")

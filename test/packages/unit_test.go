@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestUnknownSystemCalls guards the packs of newer distributions on a head with an old systemd. The systemd of the lab knows all
-// system calls of its images, so no pack would show the fault.
+// TestUnknownSystemCalls guards the builds of newer distributions on a head with an old systemd. The systemd of the lab knows all
+// system calls of its images, so no build would show the fault.
 func TestUnknownSystemCalls(t *testing.T) {
 	unit, err := os.ReadFile(source + "/packaging/systemd/luna.service")
 	must(t, err)

@@ -23,7 +23,7 @@ const page = "../../docs/addresses.md"
 
 var must = imagetest.Must
 
-// cluster has the network "cluster", a packed osimage, and a simulated machine for node001.
+// cluster has the network "cluster", a built osimage, and a simulated machine for node001.
 type cluster struct {
 	*site.Site
 	t    *testing.T

@@ -9,7 +9,7 @@ import (
 	"github.com/clustervision/luna/test/lab"
 )
 
-// TestLostCA packs a shim without the signature of 2011. The OVMF of Debian 12 lacks the CA of 2023.
+// TestLostCA builds a shim without the signature of 2011. The OVMF of Debian 12 lacks the CA of 2023.
 func TestLostCA(t *testing.T) {
 	const ca2011, ca2023 = "Microsoft Corporation UEFI CA 2011", "Microsoft UEFI CA 2023"
 	c := newCluster(t, "sbca", 1)

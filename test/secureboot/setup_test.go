@@ -35,7 +35,7 @@ type cluster struct {
 	tree string
 }
 
-// newCluster returns a cluster whose osimage is not packed yet.
+// newCluster returns a cluster whose osimage is not built yet.
 func newCluster(t *testing.T, name string, heads int) cluster {
 	t.Helper()
 	requireSoak(t)

@@ -42,7 +42,7 @@ var attacks = []attack{
 	{"StrangerOnOtherNetwork", strangerOnCampus},
 	{"UserOnHead", userOnHead},
 	{"FormerAdministrator", formerAdministrator},
-	{"AdministratorPacksKeysOfHead", administratorPacks},
+	{"AdministratorPacksKeysOfHead", administratorBuilds},
 	{"AdministratorSendsHugeNames", administratorSendsNames},
 	{"DefaultSecrets", defaultSecrets},
 	{"IdleConnections", idleConnections},
@@ -221,8 +221,8 @@ func formerAdministrator(t *testing.T, c *cluster) {
 	})
 }
 
-// administratorPacks: an administrator of osimages cannot pack the keys of a head into an image.
-func administratorPacks(t *testing.T, c *cluster) {
+// administratorBuilds: an administrator of osimages cannot pack the keys of a head into an image.
+func administratorBuilds(t *testing.T, c *cluster) {
 	for _, dir := range []string{"boot", "lib/modules/6.1.0"} { // files that an osimage must have
 		must(t, os.MkdirAll(filepath.Join(c.first.Dir(), dir), 0o755))
 	}

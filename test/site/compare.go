@@ -12,7 +12,7 @@ import (
 )
 
 // SameTree returns an error if a file of the tree want is missing in the tree got, or has a different type, mode, owner
-// or content. except lists paths that the installer writes. SameTree does not use the code of the packer.
+// or content. except lists paths that the installer writes. SameTree does not use the code of the builder.
 func SameTree(want, got string, except ...string) error {
 	skip := map[string]bool{}
 	for _, p := range except {

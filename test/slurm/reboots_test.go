@@ -81,8 +81,8 @@ func (f *fleet) setOptions(ctx context.Context, options string) {
 	f.run(ctx, `sed -i "s,slurmd'.*,slurmd' `+options+`\"," /etc/luna/slurm-reboot.conf`)
 }
 
-// pack changes the tree, and waits until the nodes want the new version.
-func (f *fleet) pack(ctx context.Context, change string) {
+// build changes the tree, and waits until the nodes want the new version.
+func (f *fleet) build(ctx context.Context, change string) {
 	f.run(ctx, `wanted() { luna node show node001 -o json | grep wanted_version; }
 old=$(wanted); cd /var/lib/luna/tree; `+change+`; luna osimage build compute
 while test "$(wanted)" = "$old"; do sleep 0.2; done`)
@@ -184,7 +184,7 @@ func (f *fleet) checkReserved(ctx context.Context) {
 func (f *fleet) checkBroken(ctx context.Context) {
 	timeout := time.Duration(30+f.size()*f.secondsPerCall()*3/2) * time.Second
 	f.setOptions(ctx, "--timeout "+timeout.String())
-	f.pack(ctx, "touch etc/broken")
+	f.build(ctx, "touch etc/broken")
 	f.rebootEach(ctx, f.size())
 	f.await(ctx, held, fmt.Sprint(f.size()))
 	f.job(ctx, "-N1", "test ! -e /etc/broken")
@@ -203,7 +203,7 @@ func (f *fleet) checkBroken(ctx context.Context) {
 
 func (f *fleet) checkGood(ctx context.Context) {
 	f.setOptions(ctx, "")
-	f.pack(ctx, "mv etc/broken etc/good")
+	f.build(ctx, "mv etc/broken etc/good")
 	f.rebootEach(ctx, f.size())
 	f.expect(ctx, f.size()+1, drained)
 	f.job(ctx, fmt.Sprintf("-w node[001,003-%03d]", f.size()), "test -e /etc/good")
@@ -219,7 +219,7 @@ func (f *fleet) checkJobReboot(ctx context.Context) {
 func (f *fleet) interrupt(ctx context.Context, command string, restarts int) {
 	const slurmdStart = "scontrol show node node001 | grep -o 'SlurmdStartTime=[0-9].*'"
 	oldStart := strings.TrimSpace(f.run(ctx, slurmdStart))
-	f.pack(ctx, "echo interrupted >>etc/changes")
+	f.build(ctx, "echo interrupted >>etc/changes")
 	proceed := f.machines[0].stallBoot(f.t)
 	f.rebootCanary(ctx)
 	f.run(ctx, "scontrol reboot nextstate=RESUME node[002-004]")

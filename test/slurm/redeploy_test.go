@@ -16,7 +16,7 @@ import (
 const otherKernel = `rm -r "$tree/lib/modules/$1" "$tree"/boot/*-"$1"
 ls "$tree/lib/modules"`
 
-// brokenInit passes all checks of the pack and of the installer, and ends in a kernel panic.
+// brokenInit passes all checks of the build and of the installer, and ends in a kernel panic.
 const brokenInit = `init=$tree/usr/sbin/init
 rm "$init"; printf '#!/bin/sh\nexit 1\n' >"$init"; chmod +x "$init"`
 
@@ -50,7 +50,7 @@ until test -e began; do sleep 1; done`)
 	t.Logf("the reboot has taken %v:\n%s", took, log)
 	var good api.Node
 	h.show(ctx, "node show node001", &good)
-	if !strings.Contains(log, "node001: redeployed to version "+good.WantedVersion+" by kexec") {
+	if !strings.Contains(log, "node001: redeployed to version "+good.TargetVersion+" by kexec") {
 		t.Fatal("the node has not returned by kexec")
 	}
 	if old := h.run(ctx, "cat /home/alice/ended"); old == kernel || old == "" {
@@ -70,7 +70,7 @@ until test -e began; do sleep 1; done`)
 	out, err := h.try(ctx, "luna node redeploy %compute --kexec --force --timeout "+(took*3/2).Round(time.Second).String())
 	t.Log(out, err)
 	want := regexp.MustCompile(`(?s)node001: failed: not back within .*: installed, but .*\nnode002: pending\nstopped: the canary node001 has failed\n.*` +
-		`luna osimage rollback compute --to ` + good.WantedVersion + `\n  luna node redeploy node001 --kexec`)
+		`luna osimage rollback compute --to ` + good.TargetVersion + `\n  luna node redeploy node001 --kexec`)
 	if err == nil || !want.MatchString(out) || !strings.Contains(node.Console(), "Attempted to kill init") {
 		t.Errorf("the broken version has not stopped the rollout after its canary")
 	}

@@ -19,7 +19,7 @@ long __sysconf(int name);
 long sysconf(int name) { return name == _SC_PHYS_PAGES ? (256 << 20) / getpagesize() : __sysconf(name); }
 `
 
-// TestRejection packs a version with which slurmd runs, and reports too little memory. After the correction, the other nodes
+// TestRejection builds a version with which slurmd runs, and reports too little memory. After the correction, the other nodes
 // restart with an upgraded socket unit. Before Slurm 23.02, only the log has the cause of a rejection.
 func TestRejection(t *testing.T) {
 	soak.Only(t, "the trees with Slurm need minutes")
@@ -35,7 +35,7 @@ func checkRejection(t *testing.T, suite string) {
 	f.follow(ctx, labtest.CodeBlocks(t, page, "Set up reboots through Slurm", 2)...)
 	f.run(ctx, "test -p /run/luna-slurm-reboot; rm /run/luna-slurm-reboot") // enforcing SELinux forbids the link
 
-	f.pack(ctx, "cp "+f.compile(ctx, littleMemory)+" usr/lib/little.so; echo /usr/lib/little.so >etc/ld.so.preload")
+	f.build(ctx, "cp "+f.compile(ctx, littleMemory)+" usr/lib/little.so; echo /usr/lib/little.so >etc/ld.so.preload")
 	f.rebootEach(ctx, 4)
 	const reason = "luna: failed: Slurm has rejected the node: Low RealMemory (reported:256 < 100.00% of configured:512)"
 	const rejected = "node001 down+drain+invalid_reg+reboot_issued " + reason
@@ -44,7 +44,7 @@ func checkRejection(t *testing.T, suite string) {
 	f.expect(ctx, 1, rejected)
 	f.job(ctx, "-N3", "test ! -e /etc/ld.so.preload")
 
-	f.pack(ctx, "mv etc/ld.so.preload etc/good")
+	f.build(ctx, "mv etc/ld.so.preload etc/good")
 	f.follow(ctx, labtest.CodeBlocks(t, reference, "If Slurm rejects a node", 1)...)
 	if f.keepsReason() {
 		f.expect(ctx, 2, "node001 idle "+reason)

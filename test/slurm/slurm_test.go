@@ -42,7 +42,7 @@ func tree(t *testing.T, name string, packages []string) string {
 // a mirror that lags behind needs the setting of this machine's apt.
 const forTesting = `--include=mount --aptopt="$(apt-config dump Acquire::Check-Valid-Until)" `
 
-// treeOf returns a release of Debian with systemd and the packages.
+// imageDirOf returns a release of Debian with systemd and the packages.
 func treeOf(t *testing.T, suite, name string, packages []string) string {
 	t.Helper()
 	options := ""

@@ -3,6 +3,7 @@
 package source
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -148,6 +149,19 @@ func TestInstallerHasNoInventory(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "./cmd/luna-install").Output()
 	if err != nil || slices.Contains(strings.Fields(string(out)), module+"inventory") {
 		t.Errorf("luna-install must not depend on package inventory (%v)", err)
+	}
+}
+
+func TestDesignNamesEachPackage(t *testing.T) {
+	t.Chdir(root)
+	_, section, _ := strings.Cut(markdownFiles(t)["docs/DESIGN.md"], "## Packages")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, s := range sources(t) {
+		row := fmt.Sprintf("| %d | `%s` |", layerOf(s.pkg)+1, folderOf(s.pkg))
+		isNamed := strings.Contains(section, row) && strings.Contains(section, "`"+path.Base(s.pkg)+"`")
+		if !isNamed && folderOf(s.pkg) != "test" {
+			t.Fatalf("docs/DESIGN.md must name %s, and have the row %s", s.pkg, row)
+		}
 	}
 }
 

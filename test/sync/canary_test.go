@@ -103,15 +103,15 @@ func closedTerminal(c *cluster, machines []*machine) {
 }
 
 func failedVersion(c *cluster, machines []*machine) {
-	// From now on, only the account gives root its key. replacedKey needs this, and saves a pack.
+	// From now on, only the account gives root its key. replacedKey needs this, and saves a build.
 	c.apply(map[string]fields{"root": {}})
 	c.luna("account", "set", "root", "ssh_keys=@"+c.path(".ssh/id_ed25519.pub"))
 	c.must(os.Remove(c.path("tree/root/.ssh/authorized_keys")))
-	good := c.pack("etc/good")
+	good := c.build("etc/good")
 	c.redeploy(0, "%compute")
 
 	c.write("tree/etc/ssh/sshd_config", "PermitRootLogin no\n")
-	bad := c.pack("etc/bad")
+	bad := c.build("etc/bad")
 	out := c.stopsAtCanary(machines, lockout, "--timeout", lockoutTimeout)
 	c.contains(out, "luna osimage rollback compute --to "+good)
 

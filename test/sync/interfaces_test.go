@@ -44,7 +44,7 @@ func TestMissingInterface(t *testing.T) {
 	expect(true, "node001")
 
 	c.write("tree/etc/boot-script", "ip link set ib0 name ibp65s0 || true")
-	c.pack("etc/bad")
+	c.build("etc/bad")
 	before := len(machines[0].bmc.Calls())
 	for range 2 {
 		c.contains(c.redeploy(1, "%compute", "--timeout", lockoutTimeout), "node002: failed: ", missing, "ibp65s0", "node001: pending")
@@ -56,7 +56,7 @@ func TestMissingInterface(t *testing.T) {
 
 	c.must(os.Remove(c.path("tree/etc/bad")))
 	c.write("tree/etc/boot-script", "ip link set ibp65s0 name ib0 || true")
-	c.pack("etc/good")
+	c.build("etc/good")
 	c.redeploy(0, "%compute")
 	expect(false, "node002")
 }

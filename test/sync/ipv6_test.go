@@ -169,7 +169,7 @@ func doctorWithoutIPv4(c *cluster) {
 func rolloutsWithoutIPv4(c *cluster) {
 	c.startMachines()
 	c.addRestartPrograms()
-	version := c.pack("etc/second")
+	version := c.build("etc/second")
 	c.equal(c.redeploy(0, "*"), "node[001-002]: redeployed to version "+version+" through the BMC")
 	c.equal(c.redeploy(0, "*", "--force", "--kexec", "--check", "test -e /etc/second"), "node[001-002]: redeployed to version "+version+" by kexec")
 }

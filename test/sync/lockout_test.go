@@ -42,7 +42,7 @@ func TestLossOfAHead(t *testing.T) {
 	c.addKeysOfHeads()
 	c.addRestartPrograms()
 	c.must(os.Remove(c.path("tree/root/.ssh/authorized_keys")))
-	c.pack("etc/second")
+	c.build("etc/second")
 	c.head = c.Heads[1]
 	c.startMachines()
 	c.shell(c.head, 0, "luna node redeploy node001") // with the key of the head: the new version locks out the key of the test

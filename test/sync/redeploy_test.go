@@ -118,13 +118,13 @@ func (c *cluster) startMachines() (all []*machine) {
 	return all
 }
 
-// pack adds a file to the tree, and returns the new version.
-func (c *cluster) pack(file string) string {
+// build adds a file to the tree, and returns the new version.
+func (c *cluster) build(file string) string {
 	c.write("tree/"+file, "text")
 	c.luna("osimage", "pack", "compute")
 	var n api.Node
 	c.must(c.head.JSON(c.Context(), &n, "node", "show", "node001"))
-	return n.WantedVersion
+	return n.TargetVersion
 }
 
 // client returns a client of the first head.
@@ -164,7 +164,7 @@ func TestRedeploy(t *testing.T) {
 		}
 	}
 
-	version := c.pack("etc/second")
+	version := c.build("etc/second")
 	c.equal(c.redeploy(0, "*", "--dry-run"), fmt.Sprintf("node001: canary, would get version %[1]s through the BMC\nnode[002-003]: batch 2, would get version %[1]s through the BMC", version))
 	resets(0, 0, 0)
 	c.equal(c.redeploy(0, "*"), "node[001-003]: redeployed to version "+version+" through the BMC")
@@ -178,7 +178,7 @@ func TestRedeploy(t *testing.T) {
 	c.contains(out, "node001: failed")
 	resets(1, 1, 1)
 
-	good := c.pack("etc/third")
+	good := c.build("etc/third")
 	c.write("node003-root1/tmp/locked", "")
 	c.write("operator.pem", c.luna("cluster", "credential", "olga", "--role", "operator")+"\n")
 	c.contains(c.redeploy(1, "*", "--kexec", "--server", "https://"+c.head.Addr.String(), "--credential", c.path("operator.pem")), "this needs the role admin")
@@ -188,7 +188,7 @@ node003: redeployed to version %[1]s through the BMC
 	resets(1, 1, 2)
 	c.contains(c.luna("node", "show", "node001", "--script", "boot"), "imgargs kernel "+read(c.path("node001-root1/tmp/args"))+" ||")
 
-	c.pack("etc/broken")
+	c.build("etc/broken")
 	var report struct {
 		Nodes    []struct{ Node, State string }
 		Stopped  string

@@ -34,7 +34,7 @@ func samplesOf(t *testing.T, r release.Release) string {
 	return filepath.Join(release.Root(t), "test", "upgrade", "testdata", r.Commit)
 }
 
-// checkSample verifies that a head has the inventory, the change log and the packed image of the samples.
+// checkSample verifies that a head has the inventory, the change log and the built image of the samples.
 func checkSample(ctx context.Context, t *testing.T, h *site.Head, samples string) {
 	t.Helper()
 	waitForNewFormat(ctx, t, h)

@@ -118,7 +118,7 @@ func newMesh(ctx context.Context, t *testing.T) *mesh {
 	return m
 }
 
-// smallTree writes a tree into a directory, and returns the directory. A pack with --copy_boot accepts the tree, but no machine
+// smallTree writes a tree into a directory, and returns the directory. A build with --copy_boot accepts the tree, but no machine
 // can boot it.
 func smallTree(t *testing.T, dir string) string {
 	t.Helper()

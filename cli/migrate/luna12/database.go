@@ -83,7 +83,7 @@ type OSImage struct {
 	KernOpts        Text `bson:"kernopts"`
 	KernModules     Text `bson:"kernmodules"`
 	DracutModules   Text `bson:"dracutmodules"`
-	Tarball         Text `bson:"tarball"` // UUID; unset before the first pack
+	Tarball         Text `bson:"tarball"` // UUID; unset before the first build
 	GrabExcludeList Text `bson:"grab_exclude_list"`
 	GrabFilesystems Text `bson:"grab_filesystems"`
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// osimages converts the settings of the osimages. The trees remain on the disks of the 1.2 head.
+// osimages converts the settings of the osimages. The image directories remain on the disks of the 1.2 head.
 func (c *converter) osimages() {
 	names := renamed(c, "osimage", c.db.OSImages)
 	owner := map[string]string{} // osimages by their path
@@ -31,11 +31,11 @@ func (c *converter) osimages() {
 			GrabFilesystems: s.line("grab_filesystems", old.GrabFilesystems),
 			Comment:         s.optionalText("comment", old.Comment),
 		}
-		packed := ""
+		built := ""
 		if old.Tarball.Value != "" {
-			packed = " (the tarball and the torrent of 1.2 are not used)"
+			built = " (the tarball and the torrent of 1.2 are not used)"
 		}
-		s.report(Warning, "copy its image directory to %s on a head, then run `luna osimage build %s` there%s", printable(settings.Path), name, packed)
+		s.report(Warning, "copy its image directory to %s on a head, then run `luna osimage build %s` there%s", printable(settings.Path), name, built)
 		c.doc.OSImages[name] = inventory.Whole(settings)
 	}
 }

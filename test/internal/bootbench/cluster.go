@@ -95,7 +95,7 @@ func newCluster(ctx context.Context, l *lab.Lab, network netip.Prefix, o options
 	if err := c.addMachines(ctx, seed); err != nil {
 		return nil, err
 	}
-	for _, step := range []func(context.Context) error{c.addUplinks, c.Mesh, c.Settle, c.pack, c.addNodes, c.shape} {
+	for _, step := range []func(context.Context) error{c.addUplinks, c.Mesh, c.Settle, c.build, c.addNodes, c.shape} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// pack packs the tree, and waits until all heads have the image.
-func (c *cluster) pack(ctx context.Context) error {
+// build builds the tree, and waits until all heads have the image.
+func (c *cluster) build(ctx context.Context) error {
 	h := c.Heads[0]
 	path := filepath.Join(c.Lab.Dir(), "tree")
 	if err := c.tree.write(path); err != nil {
@@ -38,7 +38,7 @@ func (c *cluster) pack(ctx context.Context) error {
 	})
 }
 
-// imageOn returns the path of the packed tree on a head.
+// imageOn returns the path of the built tree on a head.
 func (c *cluster) imageOn(h *site.Head) string {
 	return filepath.Join(h.Dir(), "artifacts", c.version.SHA256)
 }

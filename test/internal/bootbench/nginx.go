@@ -51,7 +51,7 @@ func (c *cluster) changeToNginx(ctx context.Context) error {
 	return err
 }
 
-// startNginx serves the files, and the artifact that Luna has packed.
+// startNginx serves the files, and the artifact that Luna has built.
 func (c *cluster) startNginx(ctx context.Context, h *site.Head, files tree) error {
 	dir := h.Dir() + "-nginx"
 	if err := files.write(dir); err != nil {

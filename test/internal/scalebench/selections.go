@@ -72,7 +72,7 @@ var withOtherNodes = []commandLine{
 	{"node set n000005 vars.cpus=NN", 0},
 }
 
-// ofDisks has the commands that need declared disks.
+// ofDisks has the commands that need disk layouts.
 var ofDisks = []commandLine{
 	{"node reinstall %compute --dry-run", 0},
 	{"node adopt %compute --dry-run", 0},

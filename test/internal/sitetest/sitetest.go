@@ -39,7 +39,7 @@ func Mesh(ctx context.Context, tb testing.TB, l *lab.Lab, bin string, heads int)
 	return s
 }
 
-// AddCompute starts DHCP, and adds the osimage and the group "compute". The osimage is not packed.
+// AddCompute starts DHCP, and adds the osimage and the group "compute". The osimage is not built.
 func AddCompute(tb testing.TB, s *site.Site, tree, kernOpts string) {
 	tb.Helper()
 	_, err := s.ServeDHCP(tb.Context())

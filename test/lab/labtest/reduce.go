@@ -32,7 +32,7 @@ chroot "$1" env -u TMPDIR dracut --force --no-hostonly "/boot/initrd.img-$kernel
 	return root
 }
 
-// SmallTree returns the [Reduced] copy of [Tree], which a head packs in half the time.
+// SmallTree returns the [Reduced] copy of [Tree], which a head builds in half the time.
 func SmallTree(tb testing.TB) string {
 	tb.Helper()
 	return Reduced(tb, Tree(tb))

@@ -15,35 +15,35 @@ import (
 // maxRead is the number of bytes that are read from a text file.
 const maxRead = 8 << 20
 
-// tree is the root directory of an image. A file that cannot be read counts as missing: the pack reports the error.
-type tree string
+// imageDir is the root directory of an image. A file that cannot be read counts as missing: the build reports the error.
+type imageDir string
 
-// find resolves a path inside the tree, and returns the path on this machine. The info is nil for a missing file.
-func (t tree) find(name string) (file string, info fs.FileInfo) {
+// find resolves a path inside the image directory, and returns the path on this machine. The info is nil for a missing file.
+func (t imageDir) find(name string) (file string, info fs.FileInfo) {
 	file, err := securejoin.SecureJoin(string(t), name)
 	if err != nil {
 		return "", nil
 	}
-	if info, err = os.Stat(file); err != nil { // only the path of the tree itself can still be a link
+	if info, err = os.Stat(file); err != nil { // only the path of the image directory itself can still be a link
 		return "", nil
 	}
 	return file, info
 }
 
 // hasProgram reports whether one of the paths is an executable file.
-func (t tree) hasProgram(names ...string) bool {
+func (t imageDir) hasProgram(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		_, info := t.find(name)
 		return info != nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
 	})
 }
 
-func (t tree) hasSystemd() bool {
+func (t imageDir) hasSystemd() bool {
 	return t.hasProgram("/usr/lib/systemd/systemd", "/lib/systemd/systemd")
 }
 
 // unitIs asks a function of netconf about a unit of systemd.
-func (t tree) unitIs(state func(fs.FS, string) bool, unit string) bool {
+func (t imageDir) unitIs(state func(fs.FS, string) bool, unit string) bool {
 	root, err := os.OpenRoot(string(t))
 	if err != nil {
 		return false
@@ -53,14 +53,14 @@ func (t tree) unitIs(state func(fs.FS, string) bool, unit string) bool {
 }
 
 // hasCommand reports whether one of the commands is in a usual directory of programs.
-func (t tree) hasCommand(names ...string) bool {
+func (t imageDir) hasCommand(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		return t.hasProgram("/usr/sbin/"+name, "/sbin/"+name, "/usr/bin/"+name, "/usr/local/sbin/"+name)
 	})
 }
 
 // read returns the text of the first file that is not missing or empty.
-func (t tree) read(names ...string) string {
+func (t imageDir) read(names ...string) string {
 	for _, name := range names {
 		file, _ := t.find(name)
 		if text := readStart(file, maxRead); len(text) > 0 {
@@ -71,7 +71,7 @@ func (t tree) read(names ...string) string {
 }
 
 // withPrefix returns the regular files in one directory whose paths start with the prefix.
-func (t tree) withPrefix(prefix string) (names []string) {
+func (t imageDir) withPrefix(prefix string) (names []string) {
 	dir, start := path.Split(prefix)
 	file, _ := t.find(dir)
 	entries, _ := os.ReadDir(file)

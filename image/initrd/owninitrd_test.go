@@ -12,7 +12,7 @@ import (
 func TestOwnInitrd(t *testing.T) {
 	tests := map[string]struct {
 		files []string
-		want  string // below the tree
+		want  string // below the image directory
 	}{
 		"RHEL family":         {[]string{"boot/initramfs-5.14.img", "boot/initramfs-5.14kdump.img"}, "boot/initramfs-5.14.img"},
 		"Debian":              {[]string{"boot/initrd.img-5.14", "boot/initrd.img-5.15"}, "boot/initrd.img-5.14"},

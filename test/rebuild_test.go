@@ -17,9 +17,9 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// repackCase is a pack after a change. The limit is for the CPU time, relative to cpio and pigz. The ratio of a first pack
+// rebuildCase is a build after a change. The limit is for the CPU time, relative to cpio and pigz. The ratio of a first build
 // depends too much on the processor for a limit.
-type repackCase struct {
+type rebuildCase struct {
 	name, change string
 	limit        float64
 	grows        bool // the tree becomes much larger, so cpio and pigz run again
@@ -27,16 +27,16 @@ type repackCase struct {
 
 const installHtop = "apt-get update; apt-get install -y htop; apt-get clean; rm -r /var/lib/apt/lists/*"
 
-// repackCases are the packs of a round.
-var repackCases = []repackCase{
+// rebuildCases are the builds of a round.
+var rebuildCases = []rebuildCase{
 	{"first", "true", math.Inf(1), true},
 	{"file", "echo hello >>/etc/motd", 0.15, false},
 	{"package", installHtop, 0.25, false},
 	{"lists", "apt-get update; apt-get install -y tmux", 0.25, true},
 }
 
-// compressedCases are the packs of a round with root=compressed.
-var compressedCases = []repackCase{
+// compressedCases are the builds of a round with root=compressed.
+var compressedCases = []rebuildCase{
 	{"first", "true", math.Inf(1), true},
 	{"package", installHtop, 0.35, false},
 }
@@ -44,27 +44,27 @@ var compressedCases = []repackCase{
 // developmentPackages enlarge the Debian 13 recipe to about 1.5 GB.
 var developmentPackages = []string{"build-essential", "cmake", "gfortran", "libboost-dev", "libopenmpi-dev", "python3-scipy"}
 
-// BenchmarkRepack runs luna osimage pack for the Debian 13 recipe on one of three heads, and compares it with cpio and pigz.
+// BenchmarkRebuild runs luna osimage pack for the Debian 13 recipe on one of three heads, and compares it with cpio and pigz.
 // LUNA_BENCH_TREE selects another Debian tree.
-func BenchmarkRepack(b *testing.B) {
-	const maxBytes = 0.05 // after the changed file, relative to the first pack
+func BenchmarkRebuild(b *testing.B) {
+	const maxBytes = 0.05 // after the changed file, relative to the first build
 	tree := os.Getenv("LUNA_BENCH_TREE")
 	if tree == "" {
 		tree = labtest.FirstImageOf(b, recipesPage, "trixie")
 	}
-	figures := packFigures{}
+	figures := buildFigures{}
 	for round := 0; b.Loop(); round++ {
-		costs := packRound(b, fmt.Sprint("repack", round), labtest.CopyTree(b, tree), repackCases)
+		costs := buildRound(b, fmt.Sprint("repack", round), labtest.CopyTree(b, tree), rebuildCases)
 		figures.noteCosts(costs)
 		figures.note("bytes-ratio", costs["file"].bytes/costs["first"].bytes)
 	}
-	limits := cpuLimits(repackCases)
+	limits := cpuLimits(rebuildCases)
 	limits["bytes-ratio"] = maxBytes
 	figures.report(b, limits)
 }
 
-// BenchmarkRepackCompressed is like BenchmarkRepack, for a large image whose group has root=compressed.
-func BenchmarkRepackCompressed(b *testing.B) {
+// BenchmarkRebuildCompressed is like BenchmarkRebuild, for a large image whose group has root=compressed.
+func BenchmarkRebuildCompressed(b *testing.B) {
 	tree := os.Getenv("LUNA_BENCH_TREE")
 	if tree == "" {
 		tree = labtest.Recipe{Suite: "trixie", Packages: developmentPackages}.Tree(b, recipesPage)
@@ -72,9 +72,9 @@ func BenchmarkRepackCompressed(b *testing.B) {
 	b.Log(imagetest.Run(b, "sh", "-ec", `printf "%s bytes in %s files" $(du -sb "$0" | cut -f1) $(find "$0" -type f | wc -l)`, tree))
 	addNetwork := []string{"network", "add", "cluster", "-N", "10.30.0.0/16"}
 	addGroup := []string{"group", "add", "compute", "osimage=compute", "BOOTIF=cluster", "root=compressed"}
-	figures := packFigures{}
+	figures := buildFigures{}
 	for round := 0; b.Loop(); round++ {
-		costs := packRound(b, fmt.Sprint("squash", round), labtest.CopyTree(b, tree), compressedCases, addNetwork, addGroup)
+		costs := buildRound(b, fmt.Sprint("squash", round), labtest.CopyTree(b, tree), compressedCases, addNetwork, addGroup)
 		for name, cost := range costs {
 			if !strings.Contains(cost.output, "building the compressed root") {
 				b.Fatalf("%s has no new compressed root:\n%s", name, cost.output)
@@ -86,7 +86,7 @@ func BenchmarkRepackCompressed(b *testing.B) {
 }
 
 // cpuLimits returns the limits of the cases by their unit.
-func cpuLimits(cases []repackCase) map[string]float64 {
+func cpuLimits(cases []rebuildCase) map[string]float64 {
 	limits := map[string]float64{}
 	for _, c := range cases {
 		limits[c.name+"-cpu-ratio"] = c.limit
@@ -94,12 +94,12 @@ func cpuLimits(cases []repackCase) map[string]float64 {
 	return limits
 }
 
-// packFigures has the values of all rounds by their unit.
-type packFigures map[string][]float64
+// buildFigures has the values of all rounds by their unit.
+type buildFigures map[string][]float64
 
-func (f packFigures) note(unit string, value float64) { f[unit] = append(f[unit], value) }
+func (f buildFigures) note(unit string, value float64) { f[unit] = append(f[unit], value) }
 
-func (f packFigures) noteCosts(costs map[string]packCost) {
+func (f buildFigures) noteCosts(costs map[string]buildCost) {
 	for name, cost := range costs {
 		f.note(name+"-s", cost.seconds)
 		f.note(name+"-cpu-s", cost.cpu)
@@ -109,7 +109,7 @@ func (f packFigures) noteCosts(costs map[string]packCost) {
 }
 
 // report reports the medians, and compares them with the limits.
-func (f packFigures) report(b *testing.B, limits map[string]float64) {
+func (f buildFigures) report(b *testing.B, limits map[string]float64) {
 	for unit, values := range f {
 		middle := slices.Sorted(slices.Values(values))[len(values)/2]
 		b.ReportMetric(middle, unit)
@@ -119,14 +119,14 @@ func (f packFigures) report(b *testing.B, limits map[string]float64) {
 	}
 }
 
-// packCost has the duration, the CPU seconds of Luna and of cpio with pigz, and the bytes at the other head that receives most.
-type packCost struct {
+// buildCost has the duration, the CPU seconds of Luna and of cpio with pigz, and the bytes at the other head that receives most.
+type buildCost struct {
 	seconds, cpu, peerCPU, bytes float64
 	output                       string // of the command
 }
 
-// packRound runs the cases in a new cluster, after the luna commands in setup.
-func packRound(b *testing.B, name, tree string, cases []repackCase, setup ...[]string) map[string]packCost {
+// buildRound runs the cases in a new cluster, after the luna commands in setup.
+func buildRound(b *testing.B, name, tree string, cases []rebuildCase, setup ...[]string) map[string]buildCost {
 	ctx := b.Context()
 	bin, err := site.Bin()
 	imagetest.Must(b, err)
@@ -146,15 +146,15 @@ func packRound(b *testing.B, name, tree string, cases []repackCase, setup ...[]s
 		_, err = h.Luna(ctx, command...)
 		imagetest.Must(b, err)
 	}
-	costs := map[string]packCost{}
-	var peer packCost
+	costs := map[string]buildCost{}
+	var peer buildCost
 	for _, c := range cases {
 		imagetest.Run(b, "chroot", tree, "sh", "-ec", c.change)
 		if c.grows {
 			const script = `cd "$0"; find . -xdev | cpio -o -H newc --quiet | pigz >../tree.gz`
 			peer = commandCost(b, exec.CommandContext(ctx, "bash", "-o", "pipefail", "-ec", script, tree))
 		}
-		cost := measurePack(b, s)
+		cost := measureBuild(b, s)
 		cost.peerCPU = peer.cpu
 		b.Logf("%s: %.1f s, CPU time %.1f s, cpio and pigz %.1f s, %.0f bytes to another head", c.name, cost.seconds, cost.cpu, cost.peerCPU, cost.bytes)
 		costs[c.name] = cost
@@ -162,9 +162,9 @@ func packRound(b *testing.B, name, tree string, cases []repackCase, setup ...[]s
 	return costs
 }
 
-// measurePack packs the osimage on the first head. The CPU time is that of the command, of the agent, and of its children,
+// measureBuild builds the osimage on the first head. The CPU time is that of the command, of the agent, and of its children,
 // without the transfer to the other heads.
-func measurePack(b *testing.B, s *site.Site) packCost {
+func measureBuild(b *testing.B, s *site.Site) buildCost {
 	h := s.Heads[0]
 	before := []float64{receivedBytes(b, s.Heads[1]), receivedBytes(b, s.Heads[2])}
 	start := cpuWithChildren(b, h)
@@ -178,14 +178,14 @@ func measurePack(b *testing.B, s *site.Site) packCost {
 	return cost
 }
 
-func commandCost(b *testing.B, cmd *exec.Cmd) packCost {
+func commandCost(b *testing.B, cmd *exec.Cmd) buildCost {
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		b.Fatalf("%s: %v\n%s", cmd, err, out)
 	}
 	cpu := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	return packCost{seconds: time.Since(start).Seconds(), cpu: cpu.Seconds(), output: string(out)}
+	return buildCost{seconds: time.Since(start).Seconds(), cpu: cpu.Seconds(), output: string(out)}
 }
 
 // cpuWithChildren returns the CPU seconds of an agent and of its finished children.

@@ -11,21 +11,21 @@ import (
 	securejoin "github.com/cyphar/filepath-securejoin"
 )
 
-// Observer learns what is read from a tree, before it is read. Paths start with a slash at the root of the tree, and lead
+// Observer learns what is read from an image directory, before it is read. Paths start with a slash at the root of the image directory, and lead
 // through no symbolic link.
 type Observer interface {
 	Lookup(name string) // also for a name that does not exist
 	List(dir string)
 }
 
-// Tree is the tree of an image. This package reads files only through a Tree, so that the Observer misses nothing.
-type Tree struct {
+// ImageDir is an image directory. This package reads files only through an ImageDir, so that the Observer misses nothing.
+type ImageDir struct {
 	Dir      string
 	Observer Observer // may be nil
 }
 
 // ReadFile returns the content of a regular file. For other files, the error wraps [fs.ErrNotExist].
-func (t Tree) ReadFile(name string) ([]byte, error) {
+func (t ImageDir) ReadFile(name string) ([]byte, error) {
 	resolved, err := t.resolve(name)
 	if err != nil {
 		return nil, err
@@ -38,7 +38,7 @@ func (t Tree) ReadFile(name string) ([]byte, error) {
 }
 
 // list returns the sorted names in a directory. A missing directory is empty.
-func (t Tree) list(dir string) (names []string) {
+func (t ImageDir) list(dir string) (names []string) {
 	dir, err := t.resolve(dir)
 	if err != nil {
 		return nil
@@ -53,8 +53,8 @@ func (t Tree) list(dir string) (names []string) {
 	return names
 }
 
-// lib returns the path of a directory in /lib. In a tree without the link /lib, the directory may be in /usr/lib.
-func (t Tree) lib(dir string) string {
+// lib returns the path of a directory in /lib. In an image directory without the link /lib, the directory may be in /usr/lib.
+func (t ImageDir) lib(dir string) string {
 	target, _ := t.resolve("lib")
 	if target != "/usr/lib" && len(t.list("lib/"+dir)) == 0 {
 		return "usr/lib/" + dir
@@ -62,13 +62,13 @@ func (t Tree) lib(dir string) string {
 	return "lib/" + dir
 }
 
-// resolve follows the links in a path as a chroot does, and returns a path in the tree.
-func (t Tree) resolve(name string) (string, error) {
+// resolve follows the links in a path as a chroot does, and returns a path in the image directory.
+func (t ImageDir) resolve(name string) (string, error) {
 	return securejoin.SecureJoinVFS("/", name, links(t))
 }
 
-// links shows a tree to securejoin.
-type links Tree
+// links shows an image directory to securejoin.
+type links ImageDir
 
 func (l links) Lstat(name string) (os.FileInfo, error) {
 	if l.Observer != nil {

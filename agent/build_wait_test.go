@@ -49,13 +49,13 @@ func (c *backgroundCommand) String() string {
 }
 
 // holdBuild starts a build of compute, which stops at the kernel until the file is closed: a lease delays each open.
-func (s packSite) holdBuild(a administrator) (*backgroundCommand, io.Closer) {
+func (s buildSite) holdBuild(a administrator) (*backgroundCommand, io.Closer) {
 	kernel, err := os.Open(filepath.Join(s.tree, "boot/vmlinuz-6.1"))
 	noError(s.T, err)
 	s.Cleanup(func() { kernel.Close() })
 	_, err = unix.FcntlInt(kernel.Fd(), unix.F_SETLEASE, unix.F_WRLCK)
 	noError(s.T, err)
-	build := a.start(packCompute)
+	build := a.start(buildCompute)
 	agenttest.Eventually(s, time.Minute, "the build opens the kernel", func() bool {
 		lease, err := unix.FcntlInt(kernel.Fd(), unix.F_GETLEASE, 0)
 		return err == nil && lease != unix.F_WRLCK
@@ -66,12 +66,12 @@ func (s packSite) holdBuild(a administrator) (*backgroundCommand, io.Closer) {
 func TestBuildsWaitForEachOther(t *testing.T) {
 	t.Parallel()
 	const waits = "waiting: head 'h1' is building osimage 'compute'"
-	s := newPackSite(t)
+	s := newBuildSite(t)
 	h1 := s.on(0)
 	h1.luna("osimage clone compute --to other -p " + s.tree + "-other")
 	h1.luna("osimage clone compute --to cancelled -p " + s.tree + "-cancelled")
 	first, kernel := s.holdBuild(h1)
-	same := h1.start(packCompute)
+	same := h1.start(buildCompute)
 	other := h1.start("osimage build other --copy_boot")
 	cancelled := h1.start("osimage build cancelled --copy_boot")
 	for _, build := range []*backgroundCommand{same, other, cancelled} {

@@ -11,8 +11,8 @@ import (
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 
-// TestPackAfterInterrupt verifies that a head accepts a pack while an interrupted pack is still ending.
-func TestPackAfterInterrupt(t *testing.T) {
+// TestBuildAfterInterrupt verifies that a head accepts a build while an interrupted build is still ending.
+func TestBuildAfterInterrupt(t *testing.T) {
 	s := newMesh(t, "interrupt", 1)
 	ctx := labtest.Context(t, 5*time.Minute)
 	h := s.Heads[0]
@@ -21,9 +21,9 @@ func TestPackAfterInterrupt(t *testing.T) {
 	luna(t, h, "osimage", "add", "compute", "-p", tree)
 	client := agenttest.Client(h.Socket())
 	for attempt := range 3 {
-		pack, interrupt := context.WithCancel(ctx)
+		build, interrupt := context.WithCancel(ctx)
 		started := false
-		_, err := client.Pack(pack, "compute", api.PackRequest{}, func(api.JobEvent) {
+		_, err := client.Build(build, "compute", api.BuildRequest{}, func(api.JobEvent) {
 			started = true
 			interrupt()
 		})

@@ -22,30 +22,30 @@ func testedNetworks(inv *inventory.Inventory) (list []*inventory.Network) {
 	return list
 }
 
-// wiresOf returns the tested networks of each device of the local head, by the index of the device.
-func wiresOf(inv *inventory.Inventory, addressIn func(netip.Prefix) (netip.Addr, bool), devices map[netip.Addr]net.Interface) map[int][]*inventory.Network {
-	wires := map[int][]*inventory.Network{}
+// segmentsOf returns the tested networks of each device of the local head, by the index of the device.
+func segmentsOf(inv *inventory.Inventory, addressIn func(netip.Prefix) (netip.Addr, bool), devices map[netip.Addr]net.Interface) map[int][]*inventory.Network {
+	segments := map[int][]*inventory.Network{}
 	for _, n := range testedNetworks(inv) {
 		addr, _ := addressIn(n.Prefix)
 		if device, ok := devices[addr]; ok {
-			wires[device.Index] = append(wires[device.Index], n)
+			segments[device.Index] = append(segments[device.Index], n)
 		}
 	}
-	return wires
+	return segments
 }
 
-// nodeMTU returns the MTU that a device needs for a network, or 0 if any MTU is right. wire has all networks of the
+// nodeMTU returns the MTU that a device needs for a network, or 0 if any MTU is right. segment has all networks of the
 // device. The network with the largest MTU decides.
-func nodeMTU(n *inventory.Network, wire []*inventory.Network) int {
-	if n.MTU == nil || slices.ContainsFunc(wire, func(other *inventory.Network) bool { return other.MTU != nil && *other.MTU > *n.MTU }) {
+func nodeMTU(n *inventory.Network, segment []*inventory.Network) int {
+	if n.MTU == nil || slices.ContainsFunc(segment, func(other *inventory.Network) bool { return other.MTU != nil && *other.MTU > *n.MTU }) {
 		return 0
 	}
 	return *n.MTU
 }
 
-// wireProblem returns the reason why machines of a network get an address of a different network on the wire, or "".
-func wireProblem(inv *inventory.Inventory, n *inventory.Network, wire []*inventory.Network) string {
-	at := slices.IndexFunc(wire, func(other *inventory.Network) bool {
+// segmentProblem returns the reason why machines of a network get an address of a different network on the segment, or "".
+func segmentProblem(inv *inventory.Inventory, n *inventory.Network, segment []*inventory.Network) string {
+	at := slices.IndexFunc(segment, func(other *inventory.Network) bool {
 		isSameFamily := other.Prefix.Addr().Is4() == n.Prefix.Addr().Is4()
 		return isSameFamily && other.ServesDHCP() && !other.Range.IsZero()
 	})
@@ -53,7 +53,7 @@ func wireProblem(inv *inventory.Inventory, n *inventory.Network, wire []*invento
 		return ""
 	}
 	if machine := machineIn(inv, n); machine != "" {
-		return fmt.Sprintf("%s gets an address from the range of network %s", machine, wire[at].Name)
+		return fmt.Sprintf("%s gets an address from the range of network %s", machine, segment[at].Name)
 	}
 	return ""
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/clustervision/luna/plan"
 )
 
-// Describe returns the effect of a new order.
+// Describe returns the effect of a new request.
 func Describe(c inventory.ReinstallNodes) string {
-	effect := "erases " + erasedBy(inventory.Reinstallation{Wipe: c.Wipe, EraseOthers: c.EraseOthers, EraseKept: c.EraseKept, Erase: c.Erase})
+	effect := "erases " + erasedBy(inventory.Reinstallation{Wipe: c.Wipe, EraseOthers: c.EraseOthers, ErasePreserved: c.ErasePreserved, Erase: c.Erase})
 	if c.KeepSystem {
 		effect = "keeps their finished installation and their preserved file systems"
 	}
@@ -23,7 +23,7 @@ func Describe(c inventory.ReinstallNodes) string {
 	return fmt.Sprintf("the next boot of %[1]s %[2]s. A waiting installer continues at once. To restart: lpower %[1]s reset", hostlist.Compress(c.Nodes), effect)
 }
 
-// Obstacles returns the reasons why an order may have another effect than the administrator expects.
+// Obstacles returns the reasons why a reinstall request may have another effect than the administrator expects.
 func Obstacles(inv *inventory.Inventory, c inventory.ReinstallNodes, selected []*inventory.Node) []string {
 	all := messages{}
 	unknown := map[inventory.ID][]string{}

@@ -24,8 +24,8 @@ const (
 	replicatePoll     = 500 * time.Millisecond
 )
 
-func osimagePack(a *app) *cobra.Command {
-	var r api.PackRequest
+func osimageBuild(a *app) *cobra.Command {
+	var r api.BuildRequest
 	var wait bool
 	var test imageTest
 	c := named(&cobra.Command{
@@ -58,7 +58,7 @@ has built that version, the command publishes nothing without --force.`,
 				s.warn("the initrd is copied from the image directory: nodes can install only if the initrd starts the installer of Luna")
 			}
 			p := view.NewProgress(s.cmd.ErrOrStderr(), "build "+s.name)
-			version, err := s.within(0).Pack(ctx, s.name, r, test.follow(p))
+			version, err := s.within(0).Build(ctx, s.name, r, test.follow(p))
 			p.End()
 			test.note(s)
 			if err != nil {
@@ -73,7 +73,7 @@ has built that version, the command publishes nothing without --force.`,
 		})),
 	})
 	f := c.Flags()
-	f.BoolVarP(&r.Tree, "image", "i", false, "build only the root file system")
+	f.BoolVarP(&r.ImageDir, "image", "i", false, "build only the root file system")
 	f.BoolVarP(&r.Boot, "boot", "b", false, "build only the kernel and the initrd")
 	f.BoolVarP(&r.CopyBoot, "copy_boot", "c", false, "copy the initrd from the image directory instead of building an initrd")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
@@ -220,8 +220,8 @@ func versionCopies(ctx context.Context, s *session) (heads []view.ImageSync, lat
 	if len(o.Versions) == 0 {
 		return nil, nil, refusef("osimage", s.name, "osimage '%s' was never built: there is nothing to hold", s.name)
 	}
-	v := o.Versions[0] // the newest version, if all are withdrawn
-	if at := slices.IndexFunc(o.Versions, func(v api.Version) bool { return v.State != api.VersionWithdrawn }); at >= 0 {
+	v := o.Versions[0] // the newest version, if all are rolled back
+	if at := slices.IndexFunc(o.Versions, func(v api.Version) bool { return v.State != api.VersionRolledBack }); at >= 0 {
 		v = o.Versions[at]
 	}
 	all, err := s.Heads(ctx)

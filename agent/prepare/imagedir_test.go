@@ -28,7 +28,7 @@ func TestTreeIsNotOfTheHead(t *testing.T) {
 	preparer := New(data, nil)
 	check := func(tree string, refused bool) {
 		t.Helper()
-		if err := preparer.Tree("compute", tree); errors.Is(err, inventory.ErrRefused) != refused || err != nil != refused {
+		if err := preparer.ImageDir("compute", tree); errors.Is(err, inventory.ErrRefused) != refused || err != nil != refused {
 			t.Errorf("%s: %v", tree, err)
 		}
 	}

@@ -11,20 +11,20 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// sharedWire lists the networks with DHCP that share an Ethernet segment. Each request belongs to one of them. All heads select
+// sharedSegment lists the networks with DHCP that share an Ethernet segment. Each request belongs to one of them. All heads select
 // the same network, so only the holder of this network answers.
-type sharedWire []*inventory.Network
+type sharedSegment []*inventory.Network
 
-// wireOf returns the networks that the machine can use. A relay specifies them. A machine that renews a lease through a
-// router sends from its own address. Otherwise the machine is on the wire of the device.
-func (s state) wireOf(r request) sharedWire {
+// segmentOf returns the networks that the machine can use. A relay specifies them. A machine that renews a lease through a
+// router sends from its own address. Otherwise the machine is on the segment of the device.
+func (s state) segmentOf(r request) sharedSegment {
 	switch {
 	case r.link.IsValid():
-		return wireAt(s.inv, r.link)
+		return segmentAt(s.inv, r.link)
 	case s.isRouted(r):
-		return wireAt(s.inv, r.client)
+		return segmentAt(s.inv, r.client)
 	}
-	return wireWith(s.inv, func(n *inventory.Network) bool { return slices.ContainsFunc(s.addresses, n.Prefix.Contains) })
+	return segmentWith(s.inv, func(n *inventory.Network) bool { return slices.ContainsFunc(s.addresses, n.Prefix.Contains) })
 }
 
 // isRouted reports whether the machine renews its lease through a router.
@@ -33,17 +33,17 @@ func (s state) isRouted(r request) bool {
 	return r.unicast && r.client.IsValid() && (!ok || !slices.ContainsFunc(s.addresses, n.Prefix.Contains))
 }
 
-// wireAt returns the wire of an address behind a router: of a relay, or of a machine.
-func wireAt(inv *inventory.Inventory, a netip.Addr) sharedWire {
+// segmentAt returns the segment of an address behind a router: of a relay, or of a machine.
+func segmentAt(inv *inventory.Inventory, a netip.Addr) sharedSegment {
 	own, ok := inv.NetworkOf(a)
-	return wireWith(inv, func(n *inventory.Network) bool {
+	return segmentWith(inv, func(n *inventory.Network) bool {
 		return slices.Contains(n.Relays, a) || ok && (n == own || shareRelay(inv, n, own))
 	})
 }
 
 // shareRelay reports whether one network has a relay in the other network. A router with several networks on one
 // interface sends all requests from its first address there. A DHCPv6 relay sends from its address towards the heads, so a
-// relay in a network of the heads says nothing about the wire.
+// relay in a network of the heads says nothing about the segment.
 func shareRelay(inv *inventory.Inventory, a, b *inventory.Network) bool {
 	if a.Prefix.Addr().Is6() && (inv.HasHead(a) || inv.HasHead(b)) {
 		return false
@@ -51,7 +51,7 @@ func shareRelay(inv *inventory.Inventory, a, b *inventory.Network) bool {
 	return a.ServesDHCP() && b.ServesDHCP() && (slices.ContainsFunc(a.Relays, b.Prefix.Contains) || slices.ContainsFunc(b.Relays, a.Prefix.Contains))
 }
 
-func wireWith(inv *inventory.Inventory, member func(*inventory.Network) bool) (w sharedWire) {
+func segmentWith(inv *inventory.Inventory, member func(*inventory.Network) bool) (w sharedSegment) {
 	for n := range inv.Networks() {
 		if n.ServesDHCP() && member(n) {
 			w = append(w, n)
@@ -60,8 +60,8 @@ func wireWith(inv *inventory.Inventory, member func(*inventory.Network) bool) (w
 	return w
 }
 
-// networkOf returns the network of the machine. The names of the networks have no effect. The wire must not be empty.
-func (w sharedWire) networkOf(inv *inventory.Inventory, r request) *inventory.Network {
+// networkOf returns the network of the machine. The names of the networks have no effect. The segment must not be empty.
+func (w sharedSegment) networkOf(inv *inventory.Inventory, r request) *inventory.Network {
 	if len(w) == 1 {
 		return w[0]
 	}
@@ -105,7 +105,7 @@ func bootsFrom(inv *inventory.Inventory, group inventory.ID, n *inventory.Networ
 	return i.IsIn(n.ID)
 }
 
-// isForOtherHolder reports whether the machine may belong to a network of the same wire in which this head has no address.
+// isForOtherHolder reports whether the machine may belong to a network of the same segment in which this head has no address.
 // This is possible if a different head has addresses in both networks. A pool address or a NAK would then disturb the
 // exchange with the holder of that network.
 func (x exchange) isForOtherHolder() bool {
@@ -129,12 +129,12 @@ func (x exchange) isForOtherHolder() bool {
 	return false
 }
 
-// wiresOf divides the networks with DHCP into wires. devices has the addresses of each network device of a head. Within a
-// wire, the network for unknown machines comes first.
-func wiresOf(inv *inventory.Inventory, devices [][]netip.Addr) (wires []sharedWire) {
-	for _, n := range wireWith(inv, func(n *inventory.Network) bool { return n.Prefix.Addr().Is4() }) {
-		joined := sharedWire{n}
-		wires = slices.DeleteFunc(wires, func(w sharedWire) bool {
+// segmentsOf divides the networks with DHCP into segments. devices has the addresses of each network device of a head. Within a
+// segment, the network for unknown machines comes first.
+func segmentsOf(inv *inventory.Inventory, devices [][]netip.Addr) (segments []sharedSegment) {
+	for _, n := range segmentWith(inv, func(n *inventory.Network) bool { return n.Prefix.Addr().Is4() }) {
+		joined := sharedSegment{n}
+		segments = slices.DeleteFunc(segments, func(w sharedSegment) bool {
 			shared := slices.ContainsFunc(w, func(other *inventory.Network) bool {
 				return shareRelay(inv, n, other) || slices.ContainsFunc(devices, func(addresses []netip.Addr) bool {
 					return slices.ContainsFunc(addresses, n.Prefix.Contains) && slices.ContainsFunc(addresses, other.Prefix.Contains)
@@ -147,7 +147,7 @@ func wiresOf(inv *inventory.Inventory, devices [][]netip.Addr) (wires []sharedWi
 		})
 		first := slices.Index(joined, joined.networkOf(inv, request{}))
 		joined[0], joined[first] = joined[first], joined[0]
-		wires = append(wires, joined)
+		segments = append(segments, joined)
 	}
-	return wires
+	return segments
 }

@@ -9,25 +9,25 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Tree refuses a directory as the tree of an osimage if the directory contains or is part of the local head's
+// ImageDir refuses a directory as the image directory of an osimage if the directory contains or is part of the local head's
 // own system, such as the keys of the head. Users with the right to change osimages can name any directory.
-func (k *Preparer) Tree(osimage, tree string) error {
-	real := resolve(tree)
+func (k *Preparer) ImageDir(osimage, imageDir string) error {
+	real := resolve(imageDir)
 	refuse := func(format string, args ...any) error {
 		return inventory.Errorf(inventory.KindRefused, "osimage", osimage, format, args...)
 	}
 	mounts := readMounts()
 	from := mounts.origin(real)
 	if real == "/" || from == mounts.origin("/") {
-		return refuse("'%s' is the root directory of this head: choose a directory that has only the image", tree)
+		return refuse("'%s' is the root directory of this head: choose a directory that has only the image", imageDir)
 	}
 	for _, dir := range []string{k.dataDir, "/etc", "/boot", "/root/.ssh", "/dev", "/proc", "/run", "/sys"} {
 		own := resolve(dir)
 		switch ownFrom := mounts.origin(own); {
 		case contains(real, own), from.contains(ownFrom):
-			return refuse("'%s' contains %s of this head, which must not be in an image: choose a directory that has only the image", tree, dir)
+			return refuse("'%s' contains %s of this head, which must not be in an image: choose a directory that has only the image", imageDir, dir)
 		case contains(own, real), ownFrom.contains(from):
-			return refuse("'%s' lies in %s of this head, which must not be in an image: choose a directory that has only the image", tree, dir)
+			return refuse("'%s' lies in %s of this head, which must not be in an image: choose a directory that has only the image", imageDir, dir)
 		}
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 	"github.com/clustervision/luna/test/kit"
 )
 
-// site has the heads h1 and h2 with a tree each. Its clock runs backwards.
+// site has the heads h1 and h2 with an image directory each. Its clock runs backwards.
 type site struct {
 	*fsm.Machine
 	t       *testing.T
@@ -77,13 +77,13 @@ func (s *site) step(head, action, id string) string {
 			return "refused"
 		}
 	default:
-		p := origin.Pack{Inventory: inv, OSImage: o, Head: head, Origin: s.origins[head], BootOnly: strings.Contains(action, "boot"), Force: strings.Contains(action, "force")}
-		return s.pack(p, id, !strings.Contains(action, "begin"))
+		p := origin.Build{Inventory: inv, OSImage: o, Head: head, Origin: s.origins[head], BootOnly: strings.Contains(action, "boot"), Force: strings.Contains(action, "force")}
+		return s.build(p, id, !strings.Contains(action, "begin"))
 	}
 	return "ok"
 }
 
-func (s *site) pack(p origin.Pack, id string, publish bool) string {
+func (s *site) build(p origin.Build, id string, publish bool) string {
 	if s.format == 8 { // versions have no serial, and their times decide
 		s.now = s.now.Add(time.Hour)
 		s.must(s.do(inventory.PublishVersion{OSImage: p.OSImage.Name, Head: p.Head, Version: inventory.ImageVersion{ID: id, Created: s.now}}))
@@ -104,7 +104,7 @@ func (s *site) pack(p origin.Pack, id string, publish bool) string {
 	s.must(s.do(d.Command))
 	versions := s.View().SortedVersions(p.OSImage.ID)
 	boot, _ := s.View().BootVersion(p.OSImage.ID)
-	if boot.ID != id || len(versions) > 3 || boot.PackedBy != p.Head {
+	if boot.ID != id || len(versions) > 3 || boot.BuiltBy != p.Head {
 		s.t.Errorf("after the pack of %s on %s, nodes boot %+v, of %d versions", id, p.Head, boot, len(versions))
 	}
 	if d.Warning != "" {
@@ -113,7 +113,7 @@ func (s *site) pack(p origin.Pack, id string, publish bool) string {
 	return "ok"
 }
 
-// A step is HEAD ACTION VERSION [RESULT]. At the start, h1 has packed the version a, and h2 has unpacked it.
+// A step is HEAD ACTION VERSION [RESULT]. At the start, h1 has built the version a, and h2 has unpacked it.
 func TestSequences(t *testing.T) {
 	for name, steps := range map[string]string{
 		"returning head":        "h2 pack b, h1 pack a refused, h1 pack c refused, h1 boot c refused, h1 unpack b, h1 pack c",

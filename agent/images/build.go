@@ -34,32 +34,32 @@ import (
 	"github.com/clustervision/luna/swarm"
 )
 
-// Pack makes a new version of an osimage from the tree on the local head. Published versions never change, and
-// nodes can boot during a pack.
-func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r api.PackRequest, progress func(api.JobEvent)) error {
-	if r.Rebuild && (r.Tree || r.CopyBoot) {
+// Build makes a new version of an osimage from the image directory on the local head. Published versions never change, and
+// nodes can boot during a build.
+func (i *Images) Build(ctx context.Context, by inventory.Asker, name string, r api.BuildRequest, progress func(api.JobEvent)) error {
+	if r.Rebuild && (r.ImageDir || r.CopyBoot) {
 		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "--image and --copy-boot build no initrd: leave out that option or --rebuild")
 	}
 	if err := checkComment(name, r.Comment); err != nil {
 		return err
 	}
-	if !i.lockPacking(ctx, name, progress) {
+	if !i.lockStore(ctx, name, progress) {
 		return context.Cause(ctx)
 	}
-	defer i.unlockPacking()
-	_ = i.mesh.CatchUp(ctx) // the state machine refuses a pack that has missed a version
+	defer i.unlockStore()
+	_ = i.mesh.CatchUp(ctx) // the state machine refuses a build that has missed a version
 	inv := i.mesh.View()
 	o, ok := inv.OSImage(name)
 	if !ok {
 		return inventory.NotFound("osimage", name)
 	}
-	if err := i.preparer.Tree(name, o.Path); err != nil {
+	if err := i.preparer.ImageDir(name, o.Path); err != nil {
 		return err
 	}
-	if err := needTree(inv, o); err != nil {
+	if err := needImageDir(inv, o); err != nil {
 		return err
 	}
-	p, err := newPacker(i, inv, o, progress)
+	p, err := newBuilder(i, inv, o, progress)
 	if err != nil {
 		return err
 	}
@@ -79,11 +79,11 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 	})
 }
 
-// lockPacking waits for the lock packing, and names each build for which it waits. The result is false if ctx ends first. The short
+// lockStore waits for storeMu, and names each build for which it waits. The result is false if ctx ends first. The short
 // removal of artifacts causes no event, because a refusal after an event has the HTTP status 200.
-func (i *Images) lockPacking(ctx context.Context, osimage string, progress func(api.JobEvent)) bool {
+func (i *Images) lockStore(ctx context.Context, osimage string, progress func(api.JobEvent)) bool {
 	var named *string
-	for !i.packing.TryLock() {
+	for !i.storeMu.TryLock() {
 		if other := i.building.Load(); other != nil && other != named {
 			progress(api.JobEvent{Phase: "waiting", Message: fmt.Sprintf("head '%s' is building osimage '%s', and this build starts afterwards", i.mesh.Name, *other)})
 			named = other
@@ -96,13 +96,13 @@ func (i *Images) lockPacking(ctx context.Context, osimage string, progress func(
 	return true
 }
 
-func (i *Images) unlockPacking() {
+func (i *Images) unlockStore() {
 	i.building.Store(nil)
-	i.packing.Unlock()
+	i.storeMu.Unlock()
 }
 
-// newPacker checks the settings of an osimage, and finds the kernel in its tree.
-func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progress func(api.JobEvent)) (*packer, error) {
+// newBuilder checks the settings of an osimage, and finds the kernel in its image directory.
+func newBuilder(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progress func(api.JobEvent)) (*builder, error) {
 	if inv.Format() < inventory.FormatVersion { // a head of the previous release would send the initrd without an installer
 		return nil, inventory.Errorf(inventory.KindRefused, "osimage", o.Name,
 			"osimage '%s' cannot be built during an upgrade: builds wait until all heads run this release, and luna status shows their releases", o.Name)
@@ -111,7 +111,7 @@ func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progre
 		return nil, err
 	}
 	k, err := prepare.Kernel(o.Name, o.Path, o.KernVer)
-	return &packer{
+	return &builder{
 		Images: i, start: inv, osimage: o, kernel: initrd.Kernel(k), progress: progress,
 		hasKeys: settings.HasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
 		chain:  method.ChainOfImage(inv, o.ID),
@@ -119,8 +119,8 @@ func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progre
 	}, err
 }
 
-// run packs the tree, and calls publish with the decision about the new version. The caller must hold the lock packing.
-func (p *packer) run(ctx context.Context, r api.PackRequest, from origin.Origin, publish func(origin.Decision) error) error {
+// run builds the image directory, and calls publish with the decision about the new version. The caller must hold storeMu.
+func (p *builder) run(ctx context.Context, r api.BuildRequest, from origin.Origin, publish func(origin.Decision) error) error {
 	o, message := p.osimage, p.kernel.Version
 	if newest, err := prepare.Kernel(o.Name, o.Path, ""); err == nil && !sameFlavour(newest.Version, p.kernel.Version) {
 		message += fmt.Sprintf(", as set; the image directory also has %[2]s: luna osimage set %[1]s kernver=%[2]s", o.Name, newest.Version)
@@ -130,7 +130,7 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, from origin.Origin,
 	p.rebuild = r.Rebuild
 	p.verbose = r.Verbose
 	p.comment = r.Comment
-	if r.Tree || r.Boot {
+	if r.ImageDir || r.Boot {
 		if err := p.reuse(r); err != nil {
 			return err
 		}
@@ -142,11 +142,11 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, from origin.Origin,
 	if err != nil {
 		return fmt.Errorf("build osimage '%s': %w", o.Name, err)
 	}
-	v, err := p.pack(ctx)
+	v, err := p.build(ctx)
 	if errors.Is(err, unix.ENOSPC) && p.removeDeleted(ctx, func() bool { return false }) {
 		p.discard(v, before)
 		p.warnings = nil
-		v, err = p.pack(ctx)
+		v, err = p.build(ctx)
 	}
 	if err == nil {
 		p.warnings = append(p.warnings, settings.OfVersion(p.mesh.View(), o.ID, v)...)
@@ -159,7 +159,7 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, from origin.Origin,
 		p.discard(v, before)
 		return fmt.Errorf("build osimage '%s': %w", o.Name, err)
 	}
-	d, err := origin.Pack{Inventory: p.start, OSImage: o, Head: p.mesh.Name, Origin: from, BootOnly: r.Boot, Force: r.Force}.Decide(v)
+	d, err := origin.Build{Inventory: p.start, OSImage: o, Head: p.mesh.Name, Origin: from, BootOnly: r.Boot, Force: r.Force}.Decide(v)
 	if err == nil {
 		err = p.test(ctx, v, r.Test)
 	}
@@ -181,7 +181,7 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, from origin.Origin,
 }
 
 // announce says who gets a new version. The import of a new osimage has nobody to name.
-func (p *packer) announce(c inventory.PublishVersion) {
+func (p *builder) announce(c inventory.PublishVersion) {
 	_, _, after, _ := p.mesh.Preview(inventory.Asker{}, c)
 	if after == nil {
 		return
@@ -193,7 +193,7 @@ func (p *packer) announce(c inventory.PublishVersion) {
 	}
 }
 
-// discard removes the new artifacts of an unpublished version, except artifacts from before the pack. On a
+// discard removes the new artifacts of an unpublished version, except artifacts from before the build. On a
 // full disk, the local head could not remove them later.
 func (i *Images) discard(v inventory.ImageVersion, before []string) {
 	needed := i.needed(i.mesh.View()) // another head may have published the same artifact meanwhile
@@ -207,34 +207,34 @@ func (i *Images) discard(v inventory.ImageVersion, before []string) {
 	}
 }
 
-// packer packs one osimage once.
-type packer struct {
+// builder builds one osimage once.
+type builder struct {
 	*Images
-	start    *inventory.Inventory // at the start of the pack
+	start    *inventory.Inventory // at the start of the build
 	osimage  *inventory.OSImage
 	groups   []*inventory.Group // of the osimage
 	kernel   initrd.Kernel
 	progress func(api.JobEvent)
 	comment  string
-	arch     string // of the tree, or ""
-	copyBoot bool   // use the initrd of the tree
-	rebuild  bool   // use no result of an earlier pack: see step
+	arch     string // of the image directory, or ""
+	copyBoot bool   // use the initrd of the image directory
+	rebuild  bool   // use no result of an earlier build: see step
 	verbose  bool   // show the log of dracut
 	hasKeys  bool   // an account has SSH keys
 	chain    string // the setting secureboot of a group, or ""
 	// compressed is set if the version needs a compressed root. One of the earlier versions may have the same one.
 	compressed bool
 	earlier    []*inventory.ImageVersion
-	// oldTree and oldBoot are the version from which the new version takes the root file system, or the
-	// kernel and the initrd. Nil means to pack them.
-	oldTree, oldBoot *inventory.ImageVersion
-	warnings         []string
-	report           *api.TestReport // nil without a test
+	// oldImageDir and oldBoot are the version from which the new version takes the root file system, or the
+	// kernel and the initrd. Nil means to build them.
+	oldImageDir, oldBoot *inventory.ImageVersion
+	warnings             []string
+	report               *api.TestReport // nil without a test
 }
 
-func (p *packer) warn(message string) { p.warnings = append(p.warnings, message) }
+func (p *builder) warn(message string) { p.warnings = append(p.warnings, message) }
 
-func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
+func (p *builder) build(ctx context.Context) (inventory.ImageVersion, error) {
 	v := inventory.ImageVersion{Created: time.Now().UTC(), KernVer: p.kernel.Version}
 	if err := p.check(); err != nil {
 		return v, err
@@ -249,49 +249,49 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	if old := p.oldBoot; old != nil {
 		v.Kernel, v.Initrd, v.SmallInitrd, v.TokenInInitrd = old.Kernel, old.Initrd, old.SmallInitrd, old.TokenInInitrd
 		v.Features, v.Compression, v.NoShell = old.Features, old.Compression, old.NoShell
-	} else if err := p.packBoot(ctx, &v); err != nil {
+	} else if err := p.buildBoot(ctx, &v); err != nil {
 		return v, err
 	}
 	v.Comment = p.comment
 	v.PackageList = p.packageList(ctx)
-	if old := p.oldTree; old != nil {
+	if old := p.oldImageDir; old != nil {
 		v.Root, v.UnpackedSize, v.NetworkManagers = old.Root, old.UnpackedSize, old.NetworkManagers
 		v.UIDs, v.GIDs, v.DiskTools = old.UIDs, old.GIDs, old.DiskTools
 		v.Modules = old.Modules
 		v.MissingHashes = old.MissingHashes
-	} else if err := p.packTree(ctx, &v); err != nil {
+	} else if err := p.buildRoot(ctx, &v); err != nil {
 		return v, err
 	}
 	if err := checkKernel(p, &v); err != nil {
 		return v, err
 	}
-	if err := p.packCompressed(ctx, &v); err != nil {
+	if err := p.buildCompressed(ctx, &v); err != nil {
 		return v, err
 	}
-	if err := p.packSigned(ctx, &v); err != nil {
+	if err := p.buildSigned(ctx, &v); err != nil {
 		return v, err
 	}
 	// The holders of an ID must have the same files.
 	id := sha256.Sum256([]byte(strings.Join([]string{p.osimage.Name, v.KernVer, v.Kernel.SHA256, v.Initrd.SHA256, v.Root.SHA256, v.SmallInitrd.SHA256}, "\n") + v.CompressedRoot.SHA256 +
 		v.SecureBoot.Shim.SHA256 + v.SecureBoot.GRUB.SHA256 + v.SecureBoot.MokManager.SHA256))
 	v.ID = hex.EncodeToString(id[:8])
-	if p.osimage.IsWithdrawn(v.ID) {
+	if p.osimage.IsRolledBack(v.ID) {
 		p.warn(fmt.Sprintf("the result is the rolled-back version %[2]s again, so nodes do not boot it. Change the image directory, or run: luna osimage rollback %[1]s --to %[2]s", p.osimage.Name, v.ID))
 	}
 	return v, nil
 }
 
-// warnOfFailure warns if a pack has built a failed version again.
-func (p *packer) warnOfFailure(version string) {
+// warnOfFailure warns if a build has built a failed version again.
+func (p *builder) warnOfFailure(version string) {
 	failedOn := canary.FailedOn(p.start, version)
-	if failedOn != "" && !p.osimage.IsWithdrawn(version) {
+	if failedOn != "" && !p.osimage.IsRolledBack(version) {
 		p.warn(fmt.Sprintf("the result is version %s again, which has failed on %s. While a good version exists, other nodes boot that one", version, failedOn))
 	}
 }
 
-func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err error) {
+func (p *builder) buildBoot(ctx context.Context, v *inventory.ImageVersion) (err error) {
 	kernel, name := v.BootFiles(p.osimage.Name)
-	if v.Kernel, err = p.packKernel(ctx, kernel); err != nil {
+	if v.Kernel, err = p.buildKernel(ctx, kernel); err != nil {
 		return err
 	}
 	v.Compression = inventory.CompressionGzip
@@ -299,15 +299,15 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 		v.Compression = inventory.CompressionZstd
 	}
 	if p.copyBoot {
-		v.Initrd, err = p.treeInitrd(ctx, name)
+		v.Initrd, err = p.imageDirInitrd(ctx, name)
 		return err
 	}
 	v.TokenInInitrd = true
-	return p.packInitrds(ctx, v, name)
+	return p.buildInitrds(ctx, v, name)
 }
 
-// packKernel copies the kernel into the store, unless an earlier pack has done so.
-func (p *packer) packKernel(ctx context.Context, name string) (inventory.Artifact, error) {
+// buildKernel copies the kernel into the store, unless an earlier build has done so.
+func (p *builder) buildKernel(ctx context.Context, name string) (inventory.Artifact, error) {
 	sum, err := hashFile(p.kernel.Image)
 	if err != nil {
 		return inventory.Artifact{}, fmt.Errorf("read the kernel: %w", err)
@@ -323,7 +323,7 @@ func (p *packer) packKernel(ctx context.Context, name string) (inventory.Artifac
 	return result.Artifact, err
 }
 
-func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error {
+func (p *builder) buildRoot(ctx context.Context, v *inventory.ImageVersion) error {
 	p.progress(api.JobEvent{Phase: "tree", Message: "building the root file system from " + p.osimage.Path})
 	var warnings []string
 	examined := func(found artifact.Omissions, err error) { warnings = omissionWarnings(found, err, "the version") }
@@ -343,8 +343,8 @@ func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error 
 	return err
 }
 
-// treeInitrd copies the initrd of the tree into the store.
-func (p *packer) treeInitrd(ctx context.Context, name string) (inventory.Artifact, error) {
+// imageDirInitrd copies the initrd of the image directory into the store.
+func (p *builder) imageDirInitrd(ctx context.Context, name string) (inventory.Artifact, error) {
 	path, err := initrd.OwnInitrd(p.osimage.Path, p.kernel.Version)
 	if err != nil {
 		return inventory.Artifact{}, err
@@ -358,7 +358,7 @@ func (p *packer) treeInitrd(ctx context.Context, name string) (inventory.Artifac
 }
 
 // file copies a file into the store and describes the copy.
-func (p *packer) file(ctx context.Context, path, name string) (inventory.Artifact, error) {
+func (p *builder) file(ctx context.Context, path, name string) (inventory.Artifact, error) {
 	from, err := os.Open(path)
 	if err != nil {
 		return inventory.Artifact{}, err
@@ -371,7 +371,7 @@ func (p *packer) file(ctx context.Context, path, name string) (inventory.Artifac
 }
 
 // add stores the data that write writes, and describes the new artifact.
-func (p *packer) add(ctx context.Context, name string, write func(io.Writer) error) (inventory.Artifact, error) {
+func (p *builder) add(ctx context.Context, name string, write func(io.Writer) error) (inventory.Artifact, error) {
 	draft, err := p.store.Create()
 	if err != nil {
 		return inventory.Artifact{}, err
@@ -389,7 +389,7 @@ func (p *packer) add(ctx context.Context, name string, write func(io.Writer) err
 	return p.describe(ctx, sum, name)
 }
 
-func (p *packer) describe(ctx context.Context, sum, name string) (inventory.Artifact, error) {
+func (p *builder) describe(ctx context.Context, sum, name string) (inventory.Artifact, error) {
 	d, err := swarm.DescribeKnown(ctx, p.store.Path(sum), name, sum)
 	if err != nil {
 		return inventory.Artifact{}, err

@@ -6,19 +6,19 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Pack is what a head knows at the start of a pack.
-type Pack struct {
+// Build is what a head knows at the start of a build.
+type Build struct {
 	Inventory *inventory.Inventory // may be old: the state machine then refuses the command
 	OSImage   *inventory.OSImage
 	Head      string
-	Origin    Origin // of the tree
+	Origin    Origin // of the image directory
 	BootOnly  bool   // the root file system comes from the newest version
 	Force     bool
 }
 
 // Decision says how a head publishes a version.
 type Decision struct {
-	// Origin is the new origin of the tree. The head stores Origin before proposing Command, so an interruption loses nothing.
+	// Origin is the new origin of the image directory. The head stores Origin before proposing Command, so an interruption loses nothing.
 	// Origin stays true if Command fails.
 	Origin  Origin
 	Command inventory.PublishVersion
@@ -26,24 +26,24 @@ type Decision struct {
 	Warning string
 }
 
-// Decide returns how to publish the packed version v. If the tree does not stem from the newest version, the result has a
-// warning. If another head has packed that version, Decide refuses the pack without Force.
-func (p Pack) Decide(v inventory.ImageVersion) (Decision, error) {
+// Decide returns how to publish the built version v. If the image directory does not stem from the newest version, the result has a
+// warning. If another head has built that version, Decide refuses the build without Force.
+func (p Build) Decide(v inventory.ImageVersion) (Decision, error) {
 	name := p.OSImage.Name
-	newest, packed := inventory.NewestVersion(p.Inventory, p.OSImage)
-	same := packed && newest.ID == v.ID
+	newest, built := inventory.NewestVersion(p.Inventory, p.OSImage)
+	same := built && newest.ID == v.ID
 	doubt := p.Origin.Doubt(name, newest)
 	d := Decision{Origin: p.Origin}
 	switch {
 	case doubt == "" || same:
-	case p.Force || newest.PackedBy == p.Head || newest.PackedBy == "":
+	case p.Force || newest.BuiltBy == p.Head || newest.BuiltBy == "":
 		d.Warning = fmt.Sprintf("%s. The new version may lack its changes. To return to them: luna osimage rollback %s --to %s", doubt, name, newest.ID)
 	default:
 		return d, inventory.Errorf(inventory.KindRefused, "osimage", name,
 			"on head '%s', %s. This build would revert its changes: build on that head, or get them with `luna osimage unpack %s`, or discard them with --force", p.Head, doubt, name)
 	}
-	// A copy of an older tree can have the origin file of the newer tree.
-	if _, exists := p.Inventory.Version(v.ID); exists && packed && !same && doubt == "" && !p.OSImage.IsWithdrawn(v.ID) {
+	// A copy of an older image directory can have the origin file of the newer image directory.
+	if _, exists := p.Inventory.Version(v.ID); exists && built && !same && doubt == "" && !p.OSImage.IsRolledBack(v.ID) {
 		d.Warning = fmt.Sprintf("the image directory has the files of the earlier version %s, so this build reverts the later changes. To return to them: luna osimage rollback %s --to %s", v.ID, name, newest.ID)
 	}
 	root := p.Origin // the origin of the root file system of v
@@ -57,14 +57,14 @@ func (p Pack) Decide(v inventory.ImageVersion) (Decision, error) {
 		d.Origin = p.Origin.with(root...).with(v.Mark())
 	}
 	d.Command = inventory.PublishVersion{OSImage: name, Version: v, Head: p.Head, Follows: new("")}
-	if packed {
+	if built {
 		d.Command.Follows = new(newest.Mark())
 	}
 	return d, nil
 }
 
 // place puts v after the other versions of the osimage.
-func (p Pack) place(v *inventory.ImageVersion, root Origin) {
+func (p Build) place(v *inventory.ImageVersion, root Origin) {
 	v.Serial = inventory.NextSerial(p.Inventory, p.OSImage, v.ID)
 	v.Stems = nil
 	for _, old := range p.Inventory.SortedVersions(p.OSImage.ID) {

@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	netBMC     = inventory.ID(13) // on the wire of the network "cluster"
+	netBMC     = inventory.ID(13) // on the segment of the network "cluster"
 	netEdgeBMC = inventory.ID(14) // behind the relay of the network "edge"
 
 	macBMC, macEdge, macEdgeBMC = "52:54:00:00:01:b1", "52:54:00:00:00:e1", "52:54:00:00:01:e1"
 )
 
-// sharedFixture returns the fixture with a network for BMCs on each wire. The BMC networks have the lower addresses and
+// sharedFixture returns the fixture with a network for BMCs on each segment. The BMC networks have the lower addresses and
 // ranges of their own. h1 has no address in them.
 func sharedFixture(name string) *inventory.Inventory {
 	tx := fixtureTx()
@@ -54,7 +54,7 @@ func sharedFixture(name string) *inventory.Inventory {
 	return tx.Commit(1)
 }
 
-func respondOnWire(t *testing.T, s state, unicast bool, mac string, mods ...with) response {
+func respondOnSegment(t *testing.T, s state, unicast bool, mac string, mods ...with) response {
 	t.Helper()
 	r, err := classify(testPacket(mac, mods...), unicast)
 	if err != nil {
@@ -69,7 +69,7 @@ func sharedState(name string) state {
 	return s
 }
 
-func TestNetworksOnOneWire(t *testing.T) {
+func TestNetworksOnOneSegment(t *testing.T) {
 	discover, request := ask(dhcpv4.MessageTypeDiscover), ask(dhcpv4.MessageTypeRequest)
 	router, loopback := relay("10.40.0.254"), relay("192.0.2.9")
 	for name, test := range map[string]struct {
@@ -98,7 +98,7 @@ func TestNetworksOnOneWire(t *testing.T) {
 			for _, holds := range []bool{true, false} {
 				s.dutyOn = func(id inventory.ID) Duty { return map[bool]Duty{true: Everyone}[(id == test.network) == holds] }
 				want := map[bool]string{true: test.want, false: "silent"}[holds]
-				if got := outcome(respondOnWire(t, s, test.unicast, test.mac, test.mods...)); got != want {
+				if got := outcome(respondOnSegment(t, s, test.unicast, test.mac, test.mods...)); got != want {
 					t.Errorf("%s, network %s, holder %t: got %s, want %s", name, bmc, holds, got, want)
 				}
 			}
@@ -122,7 +122,7 @@ func TestHolderWithoutAnAddressInTheOtherNetwork(t *testing.T) {
 		{macUnknown, []with{discover}, "lease in cluster"},
 		{macKnown, []with{discover}, "OFFER 10.30.0.1 frame 10.30.0.1:68"},
 	} {
-		if got := outcome(respondOnWire(t, s, false, test.mac, test.mods...)); got != test.want {
+		if got := outcome(respondOnSegment(t, s, false, test.mac, test.mods...)); got != test.want {
 			t.Errorf("%s: got %s, want %s", test.mac, got, test.want)
 		}
 	}
@@ -138,7 +138,7 @@ func TestTrustedRelay(t *testing.T) {
 		{macEdge, "192.0.2.10", 40, "luna network set edge relays+=192.0.2.10"},
 		{macKnown, "192.0.2.9", 30, "luna network set cluster relays+=192.0.2.9"},
 	} {
-		v := respondOnWire(t, sharedState("bmc"), true, test.mac, ipxe, ask(dhcpv4.MessageTypeDiscover), relay(test.relay), option(82, 5, 4, 10, test.link, 0, 0))
+		v := respondOnSegment(t, sharedState("bmc"), true, test.mac, ipxe, ask(dhcpv4.MessageTypeDiscover), relay(test.relay), option(82, 5, 4, 10, test.link, 0, 0))
 		o, _ := v.observation()
 		if strings.Contains(v.reply.BootFileName, "ticket=") != (test.remedy == "") || !strings.HasSuffix(o.Problem, test.remedy) {
 			t.Errorf("%+v: file %s, problem %q", test, v.reply.BootFileName, o.Problem)
@@ -153,12 +153,12 @@ func TestServerIdentifierOverride(t *testing.T) {
 		dhcpv4.MessageTypeAck:   {ask(dhcpv4.MessageTypeRequest), server("10.40.0.254"), wants("10.40.0.2")},
 		dhcpv4.MessageTypeNak:   {ask(dhcpv4.MessageTypeRequest), has("10.40.0.9")},
 	} {
-		v := respondOnWire(t, sharedState("bmc"), true, macEdge, append(mods, relay("192.0.2.9"), info)...)
+		v := respondOnSegment(t, sharedState("bmc"), true, macEdge, append(mods, relay("192.0.2.9"), info)...)
 		if v.reply == nil || v.reply.MessageType() != want || v.reply.ServerIdentifier().String() != "10.40.0.254" {
 			t.Errorf("want %s with the identifier of the relay, got %s", want, outcome(v))
 		}
 	}
-	v := respondOnWire(t, sharedState("bmc"), false, macKnown, ask(dhcpv4.MessageTypeDiscover), option(82, 11, 4, 10, 40, 0, 254))
+	v := respondOnSegment(t, sharedState("bmc"), false, macKnown, ask(dhcpv4.MessageTypeDiscover), option(82, 11, 4, 10, 40, 0, 254))
 	if got := v.reply.ServerIdentifier().String(); got != "10.30.0.252" {
 		t.Errorf("without a relay, the identifier is %s", got)
 	}
@@ -176,14 +176,14 @@ func checkBMCOptions(t *testing.T, p *dhcpv4.DHCPv4) {
 }
 
 func TestTimeServersAndSearchDomains(t *testing.T) {
-	p, err := dhcpv4.FromBytes(respondOnWire(t, sharedState("bmc"), false, macBMC, ask(dhcpv4.MessageTypeDiscover)).reply.ToBytes())
+	p, err := dhcpv4.FromBytes(respondOnSegment(t, sharedState("bmc"), false, macBMC, ask(dhcpv4.MessageTypeDiscover)).reply.ToBytes())
 	if err != nil {
 		t.Fatal(err)
 	}
 	checkBMCOptions(t, p)
 }
 
-// TestExportOfSharedNetworks sends requests to the real dhcpd, on the wire of the head and through relays.
+// TestExportOfSharedNetworks sends requests to the real dhcpd, on the segment of the head and through relays.
 func TestExportOfSharedNetworks(t *testing.T) {
 	program := dhcpd(t)
 	segment(t)
