@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"net/netip"
 	"time"
 
@@ -135,4 +136,25 @@ const ProtocolVersion = 1
 // state.
 type Fresh struct {
 	Index uint64 `json:"index"`
+}
+
+// CA returns the CA certificate of the cluster in PEM. During a key rotation, a second certificate follows.
+func (c *Client) CA(ctx context.Context) (string, error) {
+	return fetch[string](ctx, c, "GET", "/v1/ca", nil)
+}
+
+// ConnectRequest is the request of luna head connect.
+type ConnectRequest struct {
+	Address netip.Addr `json:"address,omitzero" required:"false" doc:"new address at which the other heads reach the answering head"`
+	Heads   []string   `json:"heads,omitempty" maxItems:"64" doc:"present addresses of other heads, as host or host:port of gossip"`
+}
+
+// ConnectReply is the answer to a ConnectRequest.
+type ConnectReply struct {
+	Warnings []string `json:"warnings" doc:"addresses without an answer, and heads that are still missing"`
+}
+
+// ConnectHeads tells the head behind the client its own new address, or the new addresses of other heads.
+func (c *Client) ConnectHeads(ctx context.Context, r ConnectRequest) (ConnectReply, error) {
+	return fetch[ConnectReply](ctx, c, "POST", PathConnect, r)
 }

@@ -17,7 +17,7 @@ type clusterInput struct {
 	RawBody json.RawMessage `contentType:"application/json"`
 }
 
-func (s *Server) cluster() {
+func (s *Server) clusterRoutes() {
 	on(s, api.RoleReader, "GET", "/v1/cluster", "Show the cluster", func(context.Context, *none) (*body[api.Cluster], error) {
 		c, err := clusterOf(s.Mesh.View())
 		return &body[api.Cluster]{c}, err
@@ -39,9 +39,20 @@ func (s *Server) cluster() {
 	on(s, api.RoleAdmin, "POST", "/v1/rename", "Rename an object", func(ctx context.Context, in *body[inventory.Rename]) (*body[api.Written], error) {
 		return s.write(ctx, in.Body)
 	})
+	on(s, api.RoleReader, "GET", "/v1/ca", "Show the CA certificates of the cluster in PEM", func(context.Context, *none) (*body[string], error) {
+		cluster, ok := s.Mesh.View().Cluster()
+		if !ok {
+			return nil, inventory.NotFound("cluster", "general")
+		}
+		certificates := cluster.Secrets.CACert
+		for _, keys := range cluster.Secrets.Trust.Accepted() {
+			certificates += keys.CACert
+		}
+		return &body[string]{certificates}, nil
+	})
 }
 
-func (s *Server) credentials() {
+func (s *Server) credentialRoutes() {
 	on(s, api.RoleAdmin, "GET", "/v1/credentials", "List the credentials that are accepted", func(context.Context, *none) (*body[[]api.Credential], error) {
 		inv := s.Mesh.View()
 		return collect(inv.Credentials(), credentialOf), nil
@@ -187,7 +198,7 @@ func writeObjects[T any](s *Server, object string, role api.Role, fields ...stri
 	})
 }
 
-func (s *Server) objects() {
+func (s *Server) objectRoutes() {
 	readObjects(s, "network", networkOf)
 	writeObjects[inventory.NetworkSettings](s, "network", api.RoleAdmin)
 	readObjects(s, "osimage", osimageOf)
@@ -200,17 +211,9 @@ func (s *Server) objects() {
 	writeObjects[inventory.SwitchSpec](s, "switch", api.RoleAdmin)
 	readObjects(s, "otherdev", otherdevOf)
 	writeObjects[inventory.OtherDevSpec](s, "otherdev", api.RoleAdmin)
-	fileRoutes(s)
-	netbootRoutes(s)
-	s.nodes()
-	s.states()
 	writeObjects[inventory.NodeSpec](s, "node", api.RoleOperator, "localboot", "service", "maintenance")
 	on(s, api.RoleReader, "GET", "/v1/osimages/{name}/kernels", "List the kernels in an image directory on this head", func(_ context.Context, in *named) (*body[[]string], error) {
 		k, err := s.Preparer.Kernels(in.Name)
 		return &body[[]string]{k}, err
 	})
-	versionRoutes(s)
-	contentsRoutes(s)
-	hardwareRoutes(s)
-	caRoute(s)
 }

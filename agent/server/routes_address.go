@@ -12,7 +12,7 @@ import (
 )
 
 // addressRoutes registers the operations on reserved addresses.
-func addressRoutes(s *Server) {
+func (s *Server) addressRoutes() {
 	on(s, api.RoleReader, "GET", "/v1/addresses/reserved", "List the old addresses that machines may still have", func(context.Context, *struct{}) (*body[[]api.ReservedAddress], error) {
 		inv := s.Mesh.View()
 		out := &body[[]api.ReservedAddress]{Body: []api.ReservedAddress{}}

@@ -19,7 +19,7 @@ const (
 	consolePath = "/v1/nodes/{name}/console"
 )
 
-func (s *Server) consoles() {
+func (s *Server) consoleRoutes() {
 	s.openConsole(api.RoleAdmin, consolePath, "Connect to the serial console of a node: the connection changes to the protocol "+api.ConsoleProtocol, true)
 	s.openConsole(api.RoleHead, consoles, "Connect to a serial console that this head holds", false)
 	on(s, api.RoleAdmin, "GET", consolePath, "Show the last lines of the serial console of a node", func(ctx context.Context, in *named) (*body[[]string], error) {

@@ -40,7 +40,7 @@ func disksOf(inv *inventory.Inventory, n *inventory.Node, use string) *api.NodeD
 }
 
 // diskRoutes registers the operations on a disk layout.
-func diskRoutes(s *Server) {
+func (s *Server) diskRoutes() {
 	on(s, api.RoleOperator, "POST", "/v1/nodes/{name}/reinstall", "Reinstall nodes with a disk layout at their next boot", func(ctx context.Context, in *change[api.Reinstall]) (*body[api.Written], error) {
 		r := in.Body
 		if c := caller(ctx); r != (api.Reinstall{Cancel: r.Cancel}) && c.Role < api.RoleAdmin {

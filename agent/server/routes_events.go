@@ -38,8 +38,8 @@ func (s *Server) eventQuery(v url.Values) (q api.EventQuery, err error) {
 // maxFollowers limits the clients that follow events. A head asks all heads for the events of each of these clients every second.
 const maxFollowers = 20
 
-// events registers the list of events. The answer has one Event in JSON on each line.
-func (s *Server) events() {
+// eventRoutes registers the list of events. The answer has one Event in JSON on each line.
+func (s *Server) eventRoutes() {
 	const summary = "List what the heads have observed of nodes and unknown machines"
 	op := operation("GET", api.PathEvents, summary)
 	op.Description = "Role: " + api.RoleReader.String()

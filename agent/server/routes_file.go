@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/clustervision/luna/api"
@@ -26,7 +27,7 @@ func accountOf(_ *inventory.Inventory, a *inventory.Account) api.Account {
 	return out
 }
 
-func fileRoutes(s *Server) {
+func (s *Server) fileRoutes() {
 	readObjects(s, "account", accountOf)
 	writeObjects[inventory.AccountSettings](s, "account", api.RoleAdmin)
 	on(s, api.RoleReader, "GET", "/v1/files", "List files", func(ctx context.Context, in *struct {
@@ -123,4 +124,13 @@ func findFile(inv *inventory.Inventory, renderers *templates.Cache, name, node s
 		return out, nil
 	}
 	return api.File{}, inventory.Errorf(inventory.KindNotFound, "file", name, "node '%s' gets no file '%s': `luna file list --node %[1]s` lists its files", node, name)
+}
+
+func fileInfoOf(f *inventory.File) api.FileInfo {
+	info := api.FileInfo{Owner: "root", Mode: fmt.Sprintf("%04o", f.Permissions()), Secret: f.Secret, Template: f.Template, Link: f.Link != nil}
+	info.Scope, info.Path = inventory.SplitFileName(f.Name)
+	if f.Owner != nil {
+		info.Owner = *f.Owner
+	}
+	return info
 }

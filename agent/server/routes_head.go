@@ -19,8 +19,11 @@ type raw struct {
 	Body        []byte
 }
 
-func (s *Server) heads() {
-	connectRoute(s)
+func (s *Server) headRoutes() {
+	on(s, api.RoleLocal, "POST", api.PathConnect, "Connect this head to the other heads after a change of addresses", func(ctx context.Context, in *body[api.ConnectRequest]) (*body[api.ConnectReply], error) {
+		r, err := s.Lifecycle.ConnectHeads(ctx, in.Body)
+		return &body[api.ConnectReply]{r}, err
+	})
 	on(s, api.RoleReader, "GET", "/v1/heads", "List heads", func(ctx context.Context, _ *none) (*body[[]api.Head], error) {
 		h, err := s.Reporter.Heads(ctx)
 		return &body[[]api.Head]{h}, err
@@ -92,18 +95,8 @@ func (s *Server) heads() {
 		i, err := s.Mesh.ReadIndex(ctx)
 		return &body[api.Fresh]{api.Fresh{Index: i}}, err
 	})
-}
-
-func (s *Server) switches() {
-	s.nodePorts()
-	on(s, api.RoleReader, "GET", "/v1/macs", "List the MAC addresses on the ports of the switches", func(ctx context.Context, _ *none) (*body[[]api.PortMAC], error) {
-		r, err := s.Switches.MACs(ctx)
-		return &body[[]api.PortMAC]{r}, err
-	})
-	on(s, api.RoleHead, "GET", api.PathSwitchTables, "Return the tables of the switches that the head polls", func(ctx context.Context, _ *none) (*body[json.RawMessage], error) {
-		r, err := s.Switches.Tables(ctx)
-		return &body[json.RawMessage]{r}, err
-	})
+	job(s, api.RoleAdmin, "/v1/heads/{name}/drain", "Move all services of a head to other heads", s.Manager.Drain)
+	job(s, api.RoleAdmin, "/v1/heads/{name}/leave", "Drain this head and remove it", s.Lifecycle.Leave)
 }
 
 // status returns the state of the cluster, with advice about the image directories on the local head.

@@ -28,7 +28,7 @@ type numbered struct {
 	ID uint64 `path:"id"`
 }
 
-func (s *Server) history() {
+func (s *Server) historyRoutes() {
 	on(s, api.RoleReader, "GET", "/v1/log", "List the changes of the inventory, the newest first", func(ctx context.Context, in *struct {
 		Object string `query:"object" doc:"type of the changed objects; all types by default"`
 		Name   string `query:"name" doc:"name of the changed object; all objects by default"`
@@ -72,7 +72,7 @@ func (s *Server) history() {
 	})
 }
 
-func documentRoutes(s *Server) {
+func (s *Server) documentRoutes() {
 	on(s, api.RoleAdmin, "GET", "/v1/document", "Export the inventory or one object", func(ctx context.Context, in *struct {
 		SecretsQuery
 		Object string `query:"object" doc:"type of the object"`

@@ -13,26 +13,8 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// jobs registers the long operations on osimages. The answer has a JobEvent in JSON on each line.
-func (s *Server) jobs() {
-	job(s, api.RoleAdmin, "/v1/osimages/{name}/pack", "Build a version from the directory of an osimage on this head", s.Images.Build)
-	job(s, api.RoleAdmin, "/v1/osimages/{name}/clone", "Copy an osimage and its directory on this head", s.Images.Clone)
-	job(s, api.RoleAdmin, "/v1/osimages/{name}/grab", "Copy the files of a running host to the directory of an osimage on this head",
-		func(ctx context.Context, _ inventory.Asker, image string, r api.GrabRequest, progress func(api.JobEvent)) error {
-			return s.Images.Grab(ctx, image, r, progress)
-		})
-	imageDirJobs(s)
-	testJobs(s)
-}
-
-// headJobs registers the long operations on heads.
-func (s *Server) headJobs() {
-	job(s, api.RoleAdmin, "/v1/heads/{name}/drain", "Move all services of a head to other heads", s.Manager.Drain)
-	job(s, api.RoleAdmin, "/v1/heads/{name}/leave", "Drain this head and remove it", s.Lifecycle.Leave)
-}
-
-// exports registers the exports for other servers.
-func (s *Server) exports() {
+// exportRoutes registers the exports for other servers.
+func (s *Server) exportRoutes() {
 	on(s, api.RoleAdmin, "POST", "/v1/zones", "Write the DNS zones as files for BIND on this head", func(ctx context.Context, _ *none) (*body[api.Exported], error) {
 		e, err := s.Exporter.Zones(ctx, true)
 		return &body[api.Exported]{e}, err

@@ -46,10 +46,10 @@ func netbootOf(inv *inventory.Inventory, entry *inventory.Netboot) api.Netboot {
 	return out
 }
 
-func netbootRoutes(s *Server) {
+func (s *Server) netbootRoutes() {
 	readObjects(s, "netboot", netbootOf)
 	writeObjects[inventory.NetbootSettings](s, "netboot", api.RoleAdmin)
-	uploadRoute(s)
+	s.uploadRoute()
 	on(s, api.RoleAdmin, "POST", "/v1/nodes/{name}/netboot", "Select a netboot entry for the next boot of nodes", func(ctx context.Context, in *change[api.NetbootOnce]) (*body[api.Written], error) {
 		_ = s.Mesh.Fresh(ctx) // without a leader, the change fails later with a better error
 		inv := s.Mesh.View()
@@ -80,7 +80,7 @@ func netbootRoutes(s *Server) {
 }
 
 // uploadRoute registers an operation without the library, which would read the whole file into memory.
-func uploadRoute(s *Server) {
+func (s *Server) uploadRoute() {
 	const path, summary = api.PathUploads + "{name}", "Upload a file for netboot entries"
 	op := operation("PUT", path, summary)
 	op.Description = "Role: " + api.RoleAdmin.String()

@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/node/history"
 )
 
-func (s *Server) nodes() {
+func (s *Server) nodeRoutes() {
 	on(s, api.RoleReader, "GET", "/v1/nodes", "List nodes", func(ctx context.Context, in *struct {
 		Group string `query:"group" doc:"name of a group; all groups by default"`
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`

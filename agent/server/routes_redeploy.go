@@ -9,12 +9,15 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/clustervision/luna/agent/audit"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/inventory/hostlist"
+	"github.com/clustervision/luna/rollout/canary"
 )
 
 // redeployRoutes registers the steps of a redeployment. The client combines the steps, so the failure of a head does not end a rollout.
-func redeployRoutes(s *Server) {
+func (s *Server) redeployRoutes() {
 	on(s, api.RoleOperator, "GET", "/v1/nodes/{name}/deployment", "Show what nodes run, and how to bring them to their target version", func(ctx context.Context, in *struct {
 		Name  string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 		Kexec bool   `query:"kexec" doc:"the caller is going to use kexec, which needs the role admin"`
@@ -74,6 +77,25 @@ func redeployRoutes(s *Server) {
 			ctx.SetHeader("Content-Length", strconv.FormatInt(size, 10))
 			_, _ = io.Copy(ctx.BodyWriter(), f) // the client notices missing bytes
 		}}, nil
+	})
+	// A thousand commands can wait for one canary, so this request is much cheaper than a deployment.
+	on(s, api.RoleOperator, "GET", "/v1/turns/{name}", "List the selected nodes on which a rollout works", func(_ context.Context, in *named) (*body[[]string], error) {
+		inv := s.Mesh.View()
+		nodes, err := selectNodes(inv, "", in.Name)
+		if err != nil {
+			return nil, err
+		}
+		return &body[[]string]{s.Redeploy.Busy(inv, nodes)}, nil
+	})
+	on(s, api.RoleOperator, "POST", "/v1/turns", "Record the results of a rollout, and ask which nodes may restart", func(ctx context.Context, in *body[canary.TurnRequest]) (*body[canary.Turns], error) {
+		if in.Body.Overrule != nil && !in.Body.Plan {
+			if c := caller(ctx); c.Role < api.RoleAdmin {
+				return nil, denied(c, api.RoleAdmin)
+			}
+			audit.Of(ctx).Begin("POST /v1/turns (overrule)", hostlist.Compress(in.Body.Overrule))
+		}
+		answer, err := s.Redeploy.Turns(ctx, in.Body)
+		return &body[canary.Turns]{answer}, err
 	})
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/clustervision/luna/node/state"
 )
 
-func reportRoutes(s *Server) {
+func (s *Server) reportRoutes() {
 	on(s, api.RoleAdmin, "GET", "/v1/report", "Collect the data for a bug report, without secrets", func(ctx context.Context, in *struct {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; the nodes with a problem by default"`
 	},

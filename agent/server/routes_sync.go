@@ -57,7 +57,7 @@ func withoutNetboots(inv *inventory.Inventory, nodes []*inventory.Node) (others 
 }
 
 // syncRoutes registers the operations for the sync of running nodes. Only the record of a sync needs a quorum.
-func syncRoutes(s *Server) {
+func (s *Server) syncRoutes() {
 	collect := func(ctx context.Context, selection string) (filesync.Setups, error) {
 		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, "", selection)

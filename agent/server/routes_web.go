@@ -25,7 +25,7 @@ const (
 	maxSlowest = 20
 )
 
-func (s *Server) web() {
+func (s *Server) webRoutes() {
 	on(s, api.RoleReader, "GET", "/v1/overview/nodes", "Show one page of the filtered and sorted table of nodes", s.nodeTable)
 	on(s, api.RoleReader, "POST", "/v1/web-links", "Create a link to the web page", func(ctx context.Context, _ *none) (*body[api.WebLink], error) {
 		l, err := s.Page.WebLink(caller(ctx))

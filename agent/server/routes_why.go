@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -9,7 +10,7 @@ import (
 	"github.com/clustervision/luna/internal/finding"
 )
 
-func (s *Server) why() {
+func (s *Server) whyRoutes() {
 	on(s, api.RoleReader, "GET", "/v1/why", "Explain the problems of nodes, unknown machines and heads", func(ctx context.Context, in *struct {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; the whole cluster by default"`
 		Notes bool   `query:"notes" doc:"also return hints about the selected nodes that are not problems"`
@@ -27,6 +28,13 @@ func (s *Server) why() {
 			names[i] = n.Name
 		}
 		return &body[[]api.Finding]{s.findingsOf(ctx, names, in.Notes)}, nil
+	})
+	on(s, api.RoleOperator, "GET", "/v1/doctor", "Check the networks of the heads with test packets", func(ctx context.Context, _ *none) (*body[api.Checkup], error) {
+		return &body[api.Checkup]{s.Doctor.CheckNetworks(ctx)}, nil
+	})
+	on(s, api.RoleHead, "GET", api.PathNetworkTests, "Test the networks of the answering head", func(ctx context.Context, _ *none) (*body[json.RawMessage], error) {
+		r, err := s.Doctor.TestNetworks(ctx)
+		return &body[json.RawMessage]{r}, err
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 // UnjoinedHandler returns the API of a head that belongs to no cluster.
 func (s *Server) UnjoinedHandler() http.Handler {
 	s.newAPI()
-	lifecycleRoutes(s)
+	s.lifecycleRoutes()
 	on(s, api.RoleReader, "GET", "/v1/head", "Show the state of the answering head", func(context.Context, *none) (*body[api.HeadStatus], error) {
 		return &body[api.HeadStatus]{api.HeadStatus{
 			Name: s.Config.Name, Version: s.Config.Version, Format: inventory.FormatVersion,
@@ -37,7 +37,7 @@ func (s *Server) UnjoinedHandler() http.Handler {
 }
 
 // lifecycleRoutes registers the operations that make the local head a member.
-func lifecycleRoutes(s *Server) {
+func (s *Server) lifecycleRoutes() {
 	on(s, api.RoleLocal, "POST", "/v1/cluster", "Create a cluster with this head as the first member", func(ctx context.Context, in *clusterInput) (*body[api.InitReply], error) {
 		p, err := readPatch[inventory.ClusterSettings]("cluster", "general", in.RawBody)
 		if err != nil {

@@ -2,12 +2,13 @@ package input
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/bounded"
 	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -24,19 +25,14 @@ const (
 
 // ReadUpTo returns an input of at most limit bytes.
 func ReadUpTo(in io.Reader, name string, limit int64) ([]byte, error) {
-	var blocks [][]byte // a growing buffer would need much more memory for an endless input
-	for total := int64(0); ; {
-		block, err := io.ReadAll(io.LimitReader(in, 1<<20))
-		blocks, total = append(blocks, block), total+int64(len(block))
-		switch {
-		case err != nil:
-			return nil, BadFile("cannot read %s: %v", name, err)
-		case total > limit:
-			return nil, BadFile("%s is longer than %d MB", name, limit>>20)
-		case len(block) < 1<<20:
-			return slices.Concat(blocks...), nil
-		}
+	b, err := bounded.ReadAll(in, limit)
+	switch {
+	case errors.Is(err, bounded.ErrTooLong):
+		return nil, BadFile("%s is longer than %d MB", name, limit>>20)
+	case err != nil:
+		return nil, BadFile("cannot read %s: %v", name, err)
 	}
+	return b, nil
 }
 
 // separators returns the number of characters that separate values in CSV. A value

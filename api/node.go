@@ -3,7 +3,39 @@ package api
 import (
 	"context"
 	"net/url"
+	"time"
+
+	"github.com/clustervision/luna/node/hardware"
+	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/plan"
 )
+
+// BriefStates is like [Client.States], but quicker, because the head can leave out the field Settings.
+func (c *Client) BriefStates(ctx context.Context, names string) ([]state.NodeState, error) {
+	return fetch[[]state.NodeState](ctx, c, "GET", "/v1/states?brief=true&names="+url.QueryEscape(names), nil)
+}
+
+// NodeNames has the words of a selection of nodes, for the completion in a shell.
+type NodeNames struct {
+	Names []string `json:"names"`
+	Tags  []string `json:"tags" doc:"each tag that a node has"`
+}
+
+// NodeNames returns the names and the tags of all nodes.
+func (c *Client) NodeNames(ctx context.Context) (NodeNames, error) {
+	return fetch[NodeNames](ctx, c, "GET", "/v1/node-names", nil)
+}
+
+// NodeHardware is the hardware that the installer of a node has reported last.
+type NodeHardware struct {
+	Since time.Time `json:"since" doc:"time of the first report with this hardware"`
+	plan.Hardware
+}
+
+// Hardware compares the hardware of the selected nodes with their groups. An empty selection means all nodes.
+func (c *Client) Hardware(ctx context.Context, names string) ([]hardware.GroupHardware, error) {
+	return fetch[[]hardware.GroupHardware](ctx, c, "GET", "/v1/hardware?"+url.Values{"names": {names}}.Encode(), nil)
+}
 
 // Reinstall has the options of a reinstallation.
 type Reinstall struct {

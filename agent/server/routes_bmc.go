@@ -7,8 +7,8 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// power registers the power operations: for operators, and for heads with a forwarded request.
-func (s *Server) power() {
+// bmcRoutes registers the operations on BMCs: for operators, and for heads with a forwarded request.
+func (s *Server) bmcRoutes() {
 	run := func(forward bool) func(context.Context, inventory.Asker, string, api.PowerRequest, func(api.JobEvent)) error {
 		return func(ctx context.Context, _ inventory.Asker, nodes string, r api.PowerRequest, progress func(api.JobEvent)) error {
 			if forward && r.Do == api.DoSetup {
@@ -19,7 +19,10 @@ func (s *Server) power() {
 	}
 	job(s, api.RoleOperator, "/v1/nodes/{name}/power", "Switch nodes on or off through their BMCs, or show the power state", run(true))
 	job(s, api.RoleHead, api.PathCommands+"/power/{name}", "Connect from this head to the BMCs of nodes", run(false))
-	s.bmcSetup()
+	job(s, api.RoleAdmin, "/v1/nodes/{name}/bmc/setup", "Give BMCs the login of their bmcsetup, or new passwords", func(ctx context.Context, _ inventory.Asker, nodes string, r api.PowerRequest, progress func(api.JobEvent)) error {
+		r.Do, r.Interface = api.DoSetup, ""
+		return s.Power.Power(ctx, nodes, r, true, progress)
+	})
 	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/bmc", "Show user and password of the BMCs of nodes", func(ctx context.Context, in *struct {
 		Name    string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 		Secrets bool   `query:"secrets" doc:"include the passwords"`
@@ -36,6 +39,23 @@ func (s *Server) power() {
 			out.Body = append(out.Body, bmcOf(inv, n, show))
 		}
 		return out, nil
+	})
+	on(s, api.RoleReader, "GET", "/v1/nodes/{name}/bmc/facts", "Show serial numbers, firmware versions and health, and ask the BMCs for newer values", func(ctx context.Context, in *struct {
+		Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
+	},
+	) (*body[map[string]inventory.BMCFacts], error) {
+		nodes, err := selectNodes(s.Mesh.View(), "", in.Name)
+		out := &body[map[string]inventory.BMCFacts]{map[string]inventory.BMCFacts{}}
+		if err == nil {
+			out.Body = s.Power.BMCFacts(ctx, nodes)
+		}
+		return out, err
+	})
+	on(s, api.RoleAdmin, "POST", "/v1/bmc-certificates", "Accept new certificates of BMCs", func(ctx context.Context, in *struct {
+		Body inventory.AcceptCertificates
+	},
+	) (*body[api.Written], error) {
+		return s.write(ctx, in.Body)
 	})
 }
 
