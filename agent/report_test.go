@@ -152,8 +152,10 @@ func TestReport(t *testing.T) {
 	_, err = io.WriteString(machine, output+"Kernel panic\n")
 	noError(t, err)
 	agenttest.Eventually(t, 30*time.Second, "the console has the secrets", func() bool { return recorded(s.markers[0]) && recorded("Kernel panic") })
-	h1.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001",
-		Stage: "install.postscript", Time: time.Now(), Head: "h1", Failed: true, Message: output + "exit status 3 of " + s.markers[1]}}})
+	h1.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{
+		Name:  "node001",
+		Stage: "install.postscript", Time: time.Now(), Head: "h1", Failed: true, Message: output + "exit status 3 of " + s.markers[1],
+	}}})
 
 	complete := []string{"Kernel panic", "printed on h1", "printed on h2", "exit status 3 of", "heads/h3/safe.json\n"}
 	file := s.report("node[001-002]", complete...)

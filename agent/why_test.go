@@ -51,8 +51,10 @@ func TestWhyExplainsNodes(t *testing.T) {
 		kit.AddGroup{Name: "compute", OSImage: "compute", Network: network(1).Name}, kit.AddNodes{Names: []string{"node001", "node002"}, Group: "compute"},
 		kit.ChangeGroup{Name: "compute", PostScript: &script})
 	heads[0].Do(t, // after the change
-		inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001",
-			Stage: "install.postscript", Time: time.Now(), Head: "h1", Failed: true, Message: "the postscript failed: exit status 7"}}})
+		inventory.RecordStatus{Statuses: []inventory.NodeStatus{{
+			Name:  "node001",
+			Stage: "install.postscript", Time: time.Now(), Head: "h1", Failed: true, Message: "the postscript failed: exit status 7",
+		}}})
 	for _, h := range heads {
 		findings, err := h.Client.Why(t.Context(), "node001")
 		noError(t, err)

@@ -33,9 +33,6 @@ const testTicket = "TICKET-TICKET-TICKET-TICKET-TICK"
 
 func hash(digit string) string { return strings.Repeat(digit, 64) }
 
-//go:fix inline
-func ptr[T any](v T) *T { return new(v) }
-
 // fixture returns a cluster of three heads with two networks. node001 has a static address, node002 boots from its
 // disk, node003 has no MAC address, the image of node004 is not built, the image of node005 is on too few heads, and
 // node006 has only an IPv6 address.

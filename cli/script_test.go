@@ -119,8 +119,10 @@ func (h *testHead) arrange(args ...string) error {
 	case "drops":
 		return h.propose(inventory.RecordHolder{Version: "0123456789abcdef", Head: "h2"})
 	case "status":
-		return h.propose(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: args[1],
-			Stage: "install.download", Time: time.Now().Add(-70 * time.Second), Head: "h1"}}})
+		return h.propose(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{
+			Name:  args[1],
+			Stage: "install.download", Time: time.Now().Add(-70 * time.Second), Head: "h1",
+		}}})
 	case "up":
 		return h.propose(inventory.RecordStatus{Statuses: []inventory.NodeStatus{
 			{Name: args[1], Stage: plan.StageSuccess, Time: time.Now(), Head: "h1"},

@@ -285,7 +285,8 @@ func (r *voters) requestElection() {
 	}
 	self := r.transport.LocalAddr()
 	request := &raft.TimeoutNowRequest{
-		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(r.name), Addr: r.transport.EncodePeer(raft.ServerID(r.name), self)}
+		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(r.name), Addr: r.transport.EncodePeer(raft.ServerID(r.name), self),
+	}
 	if err := r.transport.TimeoutNow(raft.ServerID(next.Name), raft.ServerAddress(next.Addr.String()), request, new(raft.TimeoutNowResponse)); err != nil {
 		r.log.Debug("cannot request an election", "head", next.Name, "err", err)
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/state"
-
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/rollout/canary"
 )

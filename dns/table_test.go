@@ -48,10 +48,12 @@ func TestAnyRecord(t *testing.T) {
 // TestSameAsBIND compares the answers with the answers of named, which reads the zones from files.
 func TestSameAsBIND(t *testing.T) {
 	inv := state(
-		&inventory.Network{ID: 10, Name: "cluster",
+		&inventory.Network{
+			ID: 10, Name: "cluster",
 			Prefix: prefix("10.30.0.0/16"), NSHostname: "master", NSIP: ip("10.30.255.254"),
 			Include: new("\tMX 10 dev\n*.apps A 10.30.200.2\nlow.apps TXT x\nx.deep.er A 10.30.200.3\nlab NS ns.lab\nns.lab A 10.30.200.4\nfar NS ns.example.org.\n" +
-				"w1 CNAME w2\nw2 CNAME dev\nabroad CNAME www.example.org.\nnone CNAME missing\n*.any CNAME dev\n")},
+				"w1 CNAME w2\nw2 CNAME dev\nabroad CNAME www.example.org.\nnone CNAME missing\n*.any CNAME dev\n"),
+		},
 		&inventory.Network{ID: 11, Name: "ipmi", Prefix: prefix("10.31.0.0/24"), NSHostname: "master", NSIP: ip("10.31.0.254")},
 		&inventory.Network{ID: 12, Name: "six", Prefix: prefix("2001:db8:5::/64"), NSHostname: "master", NSIP: ip("2001:db8:5::1")},
 		&inventory.Network{ID: 13, Name: "rack1.cluster", Prefix: prefix("10.36.0.0/24"), NSHostname: "master", NSIP: ip("10.36.0.254")},

@@ -18,9 +18,6 @@ var (
 	prefix = netip.MustParsePrefix
 )
 
-//go:fix inline
-func text(s string) *string { return new(s) }
-
 // state returns an inventory with the objects, at index 7.
 func state(objects ...any) *inventory.Inventory {
 	tx := inventory.Empty().Begin()

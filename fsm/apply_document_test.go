@@ -92,16 +92,13 @@ func fullSite(t *testing.T) *site {
 		kit.AddOtherDevs{Names: []string{"pdu"}, Network: "ipmi", Addr: addr("10.31.0.200")},
 		kit.ChangeOtherDevs{Names: []string{"pdu"}, Network: "away", Addr: addr("10.40.0.7")},
 		kit.AddNodes{Group: "compute", Names: []string{"node001", "node002"}, Tags: []string{"new"}},
-		kit.ChangeNodes{Names: []string{"node001"}, Switch: text("sw1"), Port: text("ge1"), MAC: ptr(inventory.MAC("52:54:00:00:00:01"))},
+		kit.ChangeNodes{Names: []string{"node001"}, Switch: text("sw1"), Port: text("ge1"), MAC: new(inventory.MAC("52:54:00:00:00:01"))},
 		kit.ChangeNetwork{Name: "cluster", Reserve: []netip.Addr{addr("10.30.7.7")}, Comment: text("ours")},
 		kit.ChangeCluster{Path: text("/opt/luna"), Comment: text("the whole site")},
 	)
 	s.checkState(t)
 	return s
 }
-
-//go:fix inline
-func ptr[T any](v T) *T { return new(v) }
 
 func TestExportedDocumentChangesNothing(t *testing.T) {
 	for name, restoreSite := range map[string]func(*testing.T) *site{
@@ -367,7 +364,7 @@ func TestPathsAreCleaned(t *testing.T) {
 	const typed, want = "/opt//luna/../luna/", `"/opt/luna"`
 	s := fullSite(t)
 	s.must(t,
-		kit.ChangeCluster{Path: ptr(typed), TorrentPidfile: ptr(typed), LwebPidfile: ptr(typed), NamedIncludeFile: ptr(typed), NamedZoneDir: ptr(typed)},
+		kit.ChangeCluster{Path: new(typed), TorrentPidfile: new(typed), LwebPidfile: new(typed), NamedIncludeFile: new(typed), NamedZoneDir: new(typed)},
 		kit.AddOSImage{Name: "new", Path: typed},
 		kit.ChangeOSImage{Name: "compute", Path: new("/srv/./os//compute/")},
 	)

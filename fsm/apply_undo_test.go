@@ -107,8 +107,8 @@ func TestUndoIsRefused(t *testing.T) {
 			"another bmcsetup is called 'base' now",
 		},
 		"MAC address taken": {
-			kit.ChangeNodes{Names: []string{"node001"}, MAC: ptr(inventory.MAC(""))},
-			[]inventory.Command{kit.ChangeNodes{Names: []string{"node002"}, MAC: ptr(inventory.MAC("52:54:00:00:00:01"))}},
+			kit.ChangeNodes{Names: []string{"node001"}, MAC: new(inventory.MAC(""))},
+			[]inventory.Command{kit.ChangeNodes{Names: []string{"node002"}, MAC: new(inventory.MAC("52:54:00:00:00:01"))}},
 			"is the MAC address of node 'node002' now",
 		},
 		"path taken": {

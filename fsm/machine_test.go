@@ -335,8 +335,8 @@ func completeSite(t *testing.T) *site {
 		inventory.LeaseAddress{Network: "cluster", MAC: "52:54:00:00:00:77", TTL: time.Hour},
 		inventory.LeaseAddress{Network: "cluster", MAC: "52:54:00:00:00:78", TTL: time.Hour},
 		kit.SetRange{Network: "cluster", Range: addrRange("10.30.128.0", "10.30.128.0")}, // the second lease is retired
-		kit.ChangeNodes{Names: []string{"node002"}, MAC: ptr(inventory.MAC("52:54:00:00:00:02"))},
-		kit.ChangeNodes{Names: []string{"node002"}, MAC: ptr(inventory.MAC("52:54:00:00:00:03"))},
+		kit.ChangeNodes{Names: []string{"node002"}, MAC: new(inventory.MAC("52:54:00:00:00:02"))},
+		kit.ChangeNodes{Names: []string{"node002"}, MAC: new(inventory.MAC("52:54:00:00:00:03"))},
 		kit.AddOSImage{Name: "gone", Path: "/images/gone", KernVer: "6.1"}, g.publish("0000000000000002", "gone", epoch), kit.Delete("osimage", "gone"),
 		inventory.AssignDuties{Polls: map[string]string{"sw1": "h2", "sw2": "h1"}},
 		inventory.ChangeHead{Name: "h2", Drained: new(true), Weight: new(3)},

@@ -117,7 +117,7 @@ func TestPromise5RetiredAddress(t *testing.T) {
 			r := s.do(kit.Delete("node", "node001"))
 			return inventory.UndoChange{Entry: s.do(inventory.UndoChange{Entry: r.Entry}).Entry}
 		}},
-		"change the group and delete the MAC address": {[]inventory.Command{kit.CloneGroup{Name: "compute", To: "g"}}, is(kit.ChangeNodes{Names: []string{"node001"}, Group: new("g"), MAC: ptr(inventory.MAC(""))})},
+		"change the group and delete the MAC address": {[]inventory.Command{kit.CloneGroup{Name: "compute", To: "g"}}, is(kit.ChangeNodes{Names: []string{"node001"}, Group: new("g"), MAC: new(inventory.MAC(""))})},
 		"change both addresses":                       {nil, is(kit.ChangeNodes{Names: []string{"node001"}, MAC: new(machine2), Addresses: []kit.SetAddress{{Interface: "BOOTIF", Addr: addr("10.30.0.9")}}})},
 		"document that swaps two addresses":           {nil, document(swapAddresses)},
 		"document that swaps two MAC addresses":       {[]inventory.Command{mac("node002", string(machine2))}, document(swapMACs)},

@@ -30,8 +30,10 @@ func TestStatusOrder(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := fullSite(t)
 			for _, r := range test.reports {
-				s.must(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001",
-					Stage: r.stage, Time: epoch, Head: "h1", Run: r.run, Number: r.number}}})
+				s.must(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{
+					Name:  "node001",
+					Stage: r.stage, Time: epoch, Head: "h1", Run: r.run, Number: r.number,
+				}}})
 			}
 			n, _ := s.View().Node("node001")
 			got, _ := s.View().Status(n.ID)

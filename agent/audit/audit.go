@@ -153,6 +153,7 @@ type Answer struct {
 // Unwrap supports Flush of http.ResponseController.
 func (w *Answer) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
+// WriteHeader records the status of the answer.
 func (w *Answer) WriteHeader(status int) {
 	w.status = status
 	w.ResponseWriter.WriteHeader(status)

@@ -153,8 +153,10 @@ func (c *cluster) copyNode(v inventory.ImageVersion, h hardware) {
 	c.tx.Put(&g)
 
 	own := c.node.Interfaces[card.ID]
-	n := inventory.Node{ID: c.node.ID, Name: c.node.Name, Group: g.ID, MAC: c.node.MAC, Interfaces: map[inventory.ID]inventory.Addresses{card.ID: own},
-		KernOpts: kernopts.Join(withoutConsole(c.node.KernOpts), ownOptions(h))}
+	n := inventory.Node{
+		ID: c.node.ID, Name: c.node.Name, Group: g.ID, MAC: c.node.MAC, Interfaces: map[inventory.ID]inventory.Addresses{card.ID: own},
+		KernOpts: kernopts.Join(withoutConsole(c.node.KernOpts), ownOptions(h)),
+	}
 	c.tx.Put(&n)
 	if own.V4.IsValid() {
 		c.tx.Put(&inventory.Owner{Addr: own.V4, Network: card.Network4, Type: inventory.OwnerNode, ID: n.ID, Iface: card.ID})

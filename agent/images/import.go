@@ -91,9 +91,11 @@ func (j *imageDirJob) importFrom(ctx context.Context, from oci.Source, r api.Imp
 		return last, j.refuse("the source is in '%s', which the import replaces: move it, or choose another directory with --path", j.path)
 	}
 	j.progress(api.JobEvent{Phase: "source", Message: "reading " + from.String()})
-	image, err := oci.Open(ctx, from, oci.Options{Platform: r.Platform, Scratch: j.Scratch,
+	image, err := oci.Open(ctx, from, oci.Options{
+		Platform: r.Platform, Scratch: j.Scratch,
 		Username: r.Username, Password: r.Password, Token: r.Token, CA: r.CA, Insecure: r.Insecure,
-		HTTPSProxy: r.HTTPSProxy, HTTPProxy: r.HTTPProxy, NoProxy: r.NoProxy})
+		HTTPSProxy: r.HTTPSProxy, HTTPProxy: r.HTTPProxy, NoProxy: r.NoProxy,
+	})
 	if err != nil {
 		return last, cmp.Or(imagecheck.OtherFormat(from.Path), err)
 	}

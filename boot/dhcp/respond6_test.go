@@ -34,8 +34,10 @@ func fixture6() *inventory.Tx {
 	for _, o := range []any{
 		&h,
 		&inventory.Network{ID: netSix, Name: "six", Prefix: prefix("fd00:30::/64"), Range: pool},
-		&inventory.Network{ID: netFar, Name: "far",
-			Prefix: prefix("fd00:40::/64"), DHCP: new(true), Relays: []netip.Addr{ip("fd00:99::1"), ip("fd00:30::fa01")}},
+		&inventory.Network{
+			ID: netFar, Name: "far",
+			Prefix: prefix("fd00:40::/64"), DHCP: new(true), Relays: []netip.Addr{ip("fd00:99::1"), ip("fd00:30::fa01")},
+		},
 		&inventory.Group{ID: 46, Name: "six", Interfaces: []inventory.Interface{{ID: 1, Name: inventory.BootIF, Network6: netSix}, {ID: 2, Name: "eth1", Network6: netFar}}},
 		&inventory.Group{ID: 47, Name: "both", Interfaces: []inventory.Interface{{ID: 1, Name: inventory.BootIF, Network4: netCluster, Network6: netSix}}},
 		&inventory.Node{ID: 56, Name: "six", Group: 46, MAC: macSix, Interfaces: map[inventory.ID]inventory.Addresses{1: {V6: ip("fd00:30::6")}, 2: {V6: ip("fd00:40::6")}}},

@@ -28,9 +28,11 @@ const (
 func sharedFixture(name string) *inventory.Inventory {
 	tx := fixtureTx()
 	network := func(id inventory.ID, name, net string, relays ...netip.Addr) {
-		tx.Put(&inventory.Network{ID: id, Name: name, Duty: inventory.Duty{Holder: 32},
+		tx.Put(&inventory.Network{
+			ID: id, Name: name, Duty: inventory.Duty{Holder: 32},
 			Prefix: netip.MustParsePrefix(net + "0/24"), Range: inventory.AddrRanges{{Start: ip(net + "100"), End: ip(net + "110")}},
-			Relays: relays, NTP: []netip.Addr{ip("10.9.0.1"), ip("fd00::1"), ip("10.9.0.2")}, Search: "a.example. b.example."})
+			Relays: relays, NTP: []netip.Addr{ip("10.9.0.1"), ip("fd00::1"), ip("10.9.0.2")}, Search: "a.example. b.example.",
+		})
 	}
 	network(netBMC, name, "10.20.0.")
 	network(netEdgeBMC, name+"-edge", "10.21.0.", ip("10.40.0.254"))

@@ -332,8 +332,10 @@ func (c *converter) addDevice(d *device) {
 
 // addNode adds a node with the options and the variables that its group lacks.
 func (c *converter) addNode(m *member, group string, options []value, vars inventory.Vars) {
-	spec := inventory.NodeSpec{Group: group, MAC: unlessZero(m.mac), OtherMACs: m.cards,
-		SetupBMC: m.setupBMC.isYes(false), BMCMAC: unlessZero(m.bmcMAC), Comment: unlessZero(m.comment.use()), KernOpts: joined(options)}
+	spec := inventory.NodeSpec{
+		Group: group, MAC: unlessZero(m.mac), OtherMACs: m.cards,
+		SetupBMC: m.setupBMC.isYes(false), BMCMAC: unlessZero(m.bmcMAC), Comment: unlessZero(m.comment.use()), KernOpts: joined(options),
+	}
 	if len(m.addresses) > 0 {
 		spec.Interfaces = m.addresses
 	}

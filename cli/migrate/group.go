@@ -47,8 +47,10 @@ func (c *converter) addGroup(name string, members []*member) {
 func (c *converter) setGroup(name string, members []*member) inventory.Vars {
 	wanted := members[0].needs
 	options, vars := inherited(members)
-	spec := inventory.GroupSpec{OSImage: wanted.OSImage, BMCSetup: unlessZero(wanted.BMCSetup), Interfaces: map[string]*inventory.Patch[inventory.InterfaceSpec]{},
-		KernOpts: joined(options)}
+	spec := inventory.GroupSpec{
+		OSImage: wanted.OSImage, BMCSetup: unlessZero(wanted.BMCSetup), Interfaces: map[string]*inventory.Patch[inventory.InterfaceSpec]{},
+		KernOpts: joined(options),
+	}
 	for name, i := range wanted.Interfaces {
 		spec.Interfaces[name] = new(inventory.Given(i))
 	}

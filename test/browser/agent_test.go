@@ -20,8 +20,10 @@ func TestAgent(t *testing.T) {
 		kit.AddOSImage{Name: "compute", Path: h.Config.DataDir},
 		kit.AddGroup{Name: "compute", OSImage: "compute", Network: "cluster"},
 		kit.AddNodes{Group: "compute", Names: []string{"node00001", nameOf(1)}},
-		inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: nameOf(1),
-			Stage: "install.partscript", Time: time.Now(), Head: "h1", Failed: true, Message: markup}}},
+		inventory.RecordStatus{Statuses: []inventory.NodeStatus{{
+			Name:  nameOf(1),
+			Stage: "install.partscript", Time: time.Now(), Head: "h1", Failed: true, Message: markup,
+		}}},
 	)
 	link, err := h.Client.WebLink(t.Context())
 	if err != nil {

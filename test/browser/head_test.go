@@ -182,9 +182,11 @@ func (h *fakeHead) fillDetails(t testing.TB) {
 		if n.Name == nameOf(1) {
 			slots = slots[:3]
 		}
-		report.Hardware = append(report.Hardware, inventory.HardwareRecord{Node: n.ID, MAC: n.MAC, Since: h.start,
+		report.Hardware = append(report.Hardware, inventory.HardwareRecord{
+			Node: n.ID, MAC: n.MAC, Since: h.start,
 			Arch: "amd64", Model: "Supermicro SYS-120U", BIOS: "1.4", CPU: "Xeon Gold 6338", Sockets: 2, Cores: 64, Threads: 128, MemoryMiB: int64(len(slots)) << 16,
-			DIMMs: []plan.HardwarePart{{Count: len(slots), Name: "DDR4", Size: 64 << 30, Places: slots}}})
+			DIMMs: []plan.HardwarePart{{Count: len(slots), Name: "DDR4", Size: 64 << 30, Places: slots}},
+		})
 	}
 	h.Do(t, report)
 	h.Do(t, inventory.Apply{Mode: inventory.ModeAdd, Document: inventory.Document{Luna: inventory.DocumentVersion, Files: inventory.Objects[inventory.FileSettings]{

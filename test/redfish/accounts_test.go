@@ -71,10 +71,12 @@ func (r *rack) logsIn(program string, l login) bool {
 
 // vendor returns a BMC with some of the known differences. Each second BMC demands a new password.
 func vendor(node int) redfishsim.Config {
-	c := redfishsim.Config{Ports: []redfishsim.Port{{ID: "1", MAC: fmt.Sprintf("52:54:00:aa:01:%02x", node)}},
+	c := redfishsim.Config{
+		Ports: []redfishsim.Port{{ID: "1", MAC: fmt.Sprintf("52:54:00:aa:01:%02x", node)}},
 		AccountQuirks: []redfishsim.AccountQuirks{
 			{}, {Slots: true}, {NoEnabled: true}, {DemandsAgain: true, History: true}, {NeedsSymbol: true}, {EndsSessions: true}, {Slots: true, History: true, EndsSessions: true},
-		}[node%7]}
+		}[node%7],
+	}
 	c.Demand = []string{redfishsim.InSession, "", redfishsim.AtTopLevel, "", redfishsim.NoSession, ""}[node%6]
 	c.NoSessions = node%5 == 4
 	return c

@@ -45,8 +45,10 @@ func TestRacks(t *testing.T) {
 		t.Run(cmp.Or(commit, "this release"), func(t *testing.T) {
 			methods["mixed"] = mixedWith(t, commit)
 			defer delete(methods, "mixed")
-			b := bench{nodeCount: 18, headCount: 1, imageSize: 4 << 20, rate: 5, dir: t.TempDir(),
-				shape: shape{rackCount: 2, uplink: 40, spread: 3, seed: rand.Uint64()}}
+			b := bench{
+				nodeCount: 18, headCount: 1, imageSize: 4 << 20, rate: 5, dir: t.TempDir(),
+				shape: shape{rackCount: 2, uplink: 40, spread: 3, seed: rand.Uint64()},
+			}
 			ctx := labtest.Context(t, 3*time.Minute)
 			if err := b.prepare(ctx); err != nil {
 				t.Fatal(err)

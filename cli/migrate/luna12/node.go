@@ -49,11 +49,13 @@ func (c *converter) makeGroups() {
 	for i, old := range kept {
 		s, g := c.about("group", old.Name.Value), &group{name: names[i]}
 		remember(c.groups, old.ID, g)
-		spec := inventory.GroupSpec{OSImage: c.images[old.OSImage.ID],
+		spec := inventory.GroupSpec{
+			OSImage:    c.images[old.OSImage.ID],
 			PreScript:  s.optionalText("prescript", old.PreScript),
 			PartScript: s.optionalText("partscript", old.PartScript),
 			PostScript: s.optionalText("postscript", old.PostScript),
-			Comment:    s.optionalText("comment", old.Comment)}
+			Comment:    s.optionalText("comment", old.Comment),
+		}
 		torrentIF := ""
 		spec.Interfaces, torrentIF = s.interfaces(old, g)
 		if torrentIF != "" {
@@ -169,12 +171,14 @@ func (c *converter) nodes() {
 	macs := c.macs(ids, dropped)
 	for i, old := range kept {
 		s, name, g := c.about("node", old.Name.Value), names[i], c.groups[old.Group.ID]
-		spec := inventory.NodeSpec{Group: g.name, Interfaces: s.addresses(old.Interfaces, name, g),
+		spec := inventory.NodeSpec{
+			Group: g.name, Interfaces: s.addresses(old.Interfaces, name, g),
 			Port:      s.optionalLine("port", old.Port),
 			LocalBoot: old.LocalBoot.Or(false),
 			SetupBMC:  old.SetupBMC.Or(true),
 			Service:   old.Service.Or(false),
-			Comment:   s.optionalText("comment", old.Comment)}
+			Comment:   s.optionalText("comment", old.Comment),
+		}
 		if mac, ok := macs[name]; ok {
 			spec.MAC = &mac
 		}

@@ -107,8 +107,10 @@ func (c *converter) makeSwitches() {
 	for i, old := range kept {
 		s, name, n := c.about("switch", old.Name.Value), names[i], c.network(old.Network)
 		remember(c.switches, old.ID, name)
-		p := inventory.Whole(inventory.SwitchSpec{Network: n.name,
-			Addr: s.switchAddress(old.IP, name, n), OID: inventory.DefaultSwitchOID, Comment: s.optionalText("comment", old.Comment)})
+		p := inventory.Whole(inventory.SwitchSpec{
+			Network: n.name,
+			Addr:    s.switchAddress(old.IP, name, n), OID: inventory.DefaultSwitchOID, Comment: s.optionalText("comment", old.Comment),
+		})
 		if !p.Has("ip") {
 			n.in.needs++
 		}
