@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -50,20 +49,6 @@ func TestElements(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", text, got, want)
-		}
-	}
-}
-
-// TestUnmarshalStrict verifies that an error or a rest of one value has no effect on the next value.
-func TestUnmarshalStrict(t *testing.T) {
-	for _, before := range []string{``, `1`, `1 2`, `{"4":`, `{"5":"10.0.0.1"}`, `{} {"6":"::1"}`, `"open`} {
-		_ = unmarshalStrict([]byte(before), new(any))
-		var a Addresses
-		if err := unmarshalStrict([]byte(`{"4":"10.0.0.2"}`), &a); err != nil || fmt.Sprint(a) != "{10.0.0.2 invalid IP}" {
-			t.Errorf("after %s: got %v, %v", before, a, err)
-		}
-		if err := unmarshalStrict([]byte(`{"5":"10.0.0.2"}`), &a); err == nil {
-			t.Errorf("after %s: an unknown field is accepted", before)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -317,9 +318,12 @@ func (p *Patch[T]) Set(name string, value json.RawMessage) error {
 	return nil
 }
 
+// strict has the rules of encoding/json, with which the logs of all releases were read, and refuses unknown fields.
+var strict = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true))
+
 // readValue parses a JSON value and refuses unknown fields. null does not change the value behind to.
 func readValue(value json.RawMessage, to reflect.Value) error {
-	if err := unmarshalStrict(value, to.Interface()); err != nil {
+	if err := jsonv2.Unmarshal(value, to.Interface(), strict); err != nil {
 		return errors.New(jsonError(err))
 	}
 	return nil
