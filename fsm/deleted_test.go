@@ -95,7 +95,7 @@ func TestBuiltVersionsAreForgotten(t *testing.T) {
 				t.Errorf("it has versions %q", got)
 			}
 			e, _ := s.View().Entry(r.Entry)
-			if losses := strings.Join(inventory.IntentOf(undo).Losses(e.Changes, s.View()), "\n"); !strings.Contains(losses, "nodes cannot boot osimage 'old' yet") || !strings.Contains(losses, "`luna osimage build old`") {
+			if losses := strings.Join(inventory.Losses(undo, e.Changes, s.View()), "\n"); !strings.Contains(losses, "nodes cannot boot osimage 'old' yet") || !strings.Contains(losses, "`luna osimage build old`") {
 				t.Errorf("it says %q", losses)
 			}
 		})

@@ -181,7 +181,7 @@ func TestLosses(t *testing.T) {
 				t.Fatal(r.Error)
 			}
 			e, _ := s.View().Entry(r.Entry)
-			if got := strings.Join(inventory.IntentOf(do).Losses(e.Changes, s.View()), "\n"); got != tc.want {
+			if got := strings.Join(inventory.Losses(do, e.Changes, s.View()), "\n"); got != tc.want {
 				t.Errorf("it says\n%s\nwant\n%s", got, tc.want)
 			}
 			if got := inventory.Summary(e.Changes, s.View()); got != tc.sum {
@@ -207,7 +207,7 @@ func TestLossesOfMany(t *testing.T) {
 	r := s.apply(t, d, false)
 	e, _ := s.View().Entry(r.Entry)
 	want := "5 nodes have no MAC address now, because other nodes have theirs: old[0-4]"
-	if got := strings.Join(inventory.IntentOf(c).Losses(e.Changes, s.View()), "\n"); got != want {
+	if got := strings.Join(inventory.Losses(c, e.Changes, s.View()), "\n"); got != want {
 		t.Errorf("it says\n%s\nwant\n%s", got, want)
 	}
 }

@@ -61,7 +61,7 @@ func TestUndoOfAnUndoWarns(t *testing.T) {
 			t.Fatal(r.Error)
 		}
 		e, _ := s.View().Entry(r.Entry)
-		if got := strings.Join(inventory.IntentOf(c).Losses(e.Changes, s.View()), "\n"); got != want {
+		if got := strings.Join(inventory.Losses(c, e.Changes, s.View()), "\n"); got != want {
 			t.Errorf("step %d says %q, want %q", i, got, want)
 		}
 		next = inventory.UndoChange{Entry: r.Entry}

@@ -83,7 +83,9 @@ func describe(object string, names []string) string {
 
 // Losses returns warnings about side effects of a command: nodes that lose their MAC address to a different node,
 // nodes and devices that lose an address, settings that move with a network, and groups whose nodes cannot reach a head. now is the state after the command.
-func (i Intent) Losses(changes []Change, now *Inventory) []string {
+func Losses(c Command, changes []Change, now *Inventory) []string {
+	_, isUndo := c.(UndoChange)
+	apply, _ := c.(Apply)
 	l := losses{now: now, without: map[string][]string{}, moved: map[string][]string{}, example: map[string]string{}}
 	var unreachable, moved []string
 	for g := range now.Groups() {
@@ -97,16 +99,16 @@ func (i Intent) Losses(changes []Change, now *Inventory) []string {
 			continue
 		}
 		before, after, _ := change.Objects()
-		if n, ok := before.(*Network); ok && !i.undo {
-			moved = append(moved, movedSettings(n, after.(*Network), i.networks[change.Name])...)
+		if n, ok := before.(*Network); ok && !isUndo {
+			moved = append(moved, movedSettings(n, after.(*Network), apply.Document.Networks[change.Name].Names())...)
 		}
 		if n, ok := before.(*Node); ok {
 			l.mac(n, after.(*Node))
-			l.otherMACs(n, after.(*Node), i.undo)
+			l.otherMACs(n, after.(*Node), isUndo)
 		}
-		l.addresses(change, addressesOf(before), addressesOf(after), i.addresses[change.Object][change.Name])
+		l.addresses(change, addressesOf(before), addressesOf(after), apply.Document.setsAddresses(change.Object, change.Name))
 	}
-	if i.undo {
+	if isUndo {
 		unreachable = append(unbootable(changes, now), unreachable...)
 	}
 	return slices.Concat(unreachable, moved, l.text())
@@ -123,39 +125,15 @@ func unbootable(changes []Change, now *Inventory) []string {
 	return list
 }
 
-// Intent is the part of a command that distinguishes intended changes from side effects. An Intent needs much less memory than
-// a large document.
-type Intent struct {
-	undo      bool
-	addresses map[string]map[string]bool // by type and name: the command sets addresses of the object
-	networks  map[string][]string        // by name: the fields that the command sets
-}
-
-// IntentOf returns the Intent of a command.
-func IntentOf(c Command) Intent {
-	_, undo := c.(UndoChange)
-	apply, _ := c.(Apply)
-	d := apply.Document
-	networks := map[string][]string{}
-	for name, p := range d.Networks {
-		networks[name] = p.Names()
+// setsAddresses reports whether a document names addresses of an object, whose change is then no side effect.
+func (d *Document) setsAddresses(object, name string) bool {
+	switch object {
+	case tNode:
+		return len(d.Nodes[name].Value.Interfaces) > 0
+	case tSwitch:
+		return d.Switches[name].Has("ip") || d.Switches[name].Has("network")
 	}
-	return Intent{undo, map[string]map[string]bool{
-		tNode:     d.Nodes.where(func(p Patch[NodeSpec]) bool { return len(p.Value.Interfaces) > 0 }),
-		tSwitch:   d.Switches.where(func(p Patch[SwitchSpec]) bool { return p.Has("ip") || p.Has("network") }),
-		tOtherDev: d.OtherDevs.where(func(p Patch[OtherDevSpec]) bool { return p.Has("connected") }),
-	}, networks}
-}
-
-// where returns the names of the matching objects.
-func (o Objects[T]) where(matches func(Patch[T]) bool) map[string]bool {
-	names := map[string]bool{}
-	for name, p := range o {
-		if matches(p) {
-			names[name] = true
-		}
-	}
-	return names
+	return object == tOtherDev && d.OtherDevs[name].Has("connected")
 }
 
 func addressesOf(o any) []netip.Addr {

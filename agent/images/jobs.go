@@ -87,7 +87,7 @@ func (i *Images) finish(ctx context.Context, by inventory.Asker, c inventory.Com
 	if err != nil {
 		return err
 	}
-	last.Phase, last.Written = api.JobDone, new(mesh.WrittenOf(i.mesh.View(), inventory.IntentOf(c), result))
+	last.Phase, last.Written = api.JobDone, new(mesh.WrittenOf(i.mesh.View(), c, result))
 	last.Written.Warnings = append(last.Written.Warnings, erasures...)
 	progress(last)
 	return nil
@@ -118,7 +118,7 @@ func checkWritable(osimage, dir string) error {
 }
 
 // Grab copies the file systems of a running host into the osimage's image directory on the local head.
-func (i *Images) Grab(ctx context.Context, name string, r api.GrabRequest, progress func(api.JobEvent)) error {
+func (i *Images) Grab(ctx context.Context, _ inventory.Asker, name string, r api.GrabRequest, progress func(api.JobEvent)) error {
 	_ = i.mesh.CatchUp(ctx) // without a leader, the record of the node names the newer secrets
 	o, ok := i.mesh.View().OSImage(name)
 	if !ok {

@@ -214,7 +214,7 @@ func (j *imageDirJob) commit(ctx context.Context, origin origin.Origin, settings
 			case err != nil:
 				return err
 			case last.Written == nil:
-				last.Written = new(mesh.WrittenOf(j.mesh.View(), inventory.IntentOf(c), result))
+				last.Written = new(mesh.WrittenOf(j.mesh.View(), c, result))
 			}
 			last.Written.Warnings = append(last.Written.Warnings, erasures...)
 		}

@@ -71,13 +71,11 @@ func (r *Replica) ProposeFormat(ctx context.Context, by inventory.Asker, c inven
 	}
 	ctx, cancel := r.limitChange(ctx, by, writeTimeout+time.Duration(len(data)/bytesPerSecond)*time.Second)
 	defer cancel()
-	// c is not used while the heads apply the command, so the memory of a large document is free.
-	remove, _ := c.(inventory.RemoveHead)
 	applied, err := r.commit(ctx, isAdmission(c), request, data)
 	if err != nil {
 		return inventory.Result{}, err
 	}
-	if remove.Name == r.name {
+	if remove, _ := c.(inventory.RemoveHead); remove.Name == r.name {
 		if applied.Result.Error == nil {
 			r.monitor.setRemoved() // the remote heads send no more changes to the local head
 		}

@@ -79,7 +79,7 @@ func (s *Server) checkingExclusions(do http.HandlerFunc) http.HandlerFunc {
 // addExclusionWarning repeats the warning of checkingExclusions in the answer to a change.
 func addExclusionWarning(ctx context.Context, out any) {
 	text, _ := ctx.Value(exclusionKey{}).(string)
-	if w, _ := out.(*body[api.Written]); w != nil && text != "" {
-		w.Body.Warnings = append(w.Body.Warnings, text)
+	if w, _ := out.(*api.Written); w != nil && text != "" {
+		w.Warnings = append(w.Warnings, text)
 	}
 }

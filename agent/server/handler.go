@@ -5,23 +5,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"net/url"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/clustervision/luna/agent/audit"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/inventory/backup"
 )
 
 func refusalOf(c api.Caller) *inventory.Error {
@@ -121,13 +116,8 @@ func (s *Server) handler() http.Handler {
 		}()
 		limitRequest(r, c.Role)
 		ctx := audit.With(r.Context(), a)
-		if isDry(r) {
-			ctx = context.WithValue(ctx, dryRunKey{}, true)
-		}
-		ctx, answered := s.refresh(ctx, out, r, c)
-		if answered {
-			return
-		}
+		ctx = context.WithValue(ctx, dryRunKey{}, isDry(r))
+		ctx = s.refresh(ctx, out, r, c)
 		if isCredential(c.Role) {
 			c = s.Identify(r) // the credential may be revoked in the newest state
 		}
@@ -140,7 +130,7 @@ func (s *Server) handler() http.Handler {
 		}
 		format, err := clientFormat(r)
 		if err != nil {
-			writeError(out, inventory.AsError(err))
+			writeError(out, err)
 			return
 		}
 		ctx = context.WithValue(ctx, formatKey{}, format)
@@ -149,30 +139,27 @@ func (s *Server) handler() http.Handler {
 	})
 }
 
-// refresh updates the inventory of the local head if the answer or the rights of the caller depend on the newest
-// state. answered reports whether refresh has refused the request.
-func (s *Server) refresh(ctx context.Context, w http.ResponseWriter, r *http.Request, c api.Caller) (_ context.Context, answered bool) {
+// refresh updates the inventory of the local head if the answer or the rights of the caller depend on the newest state.
+func (s *Server) refresh(ctx context.Context, w http.ResponseWriter, r *http.Request, c api.Caller) context.Context {
 	if c.Role == api.RoleNobody || s.Mesh == nil {
-		return ctx, false
+		return ctx
 	}
 	if !needsFreshState(r) {
 		if r.Method != http.MethodGet && isCredential(c.Role) {
 			_ = s.Mesh.Fresh(ctx) // without a leader, the change fails later with a better error
 		}
-		return mesh.WithStale(ctx, func(why string) { addStale(w, oneLine(why)) }), false
+		return mesh.WithStale(ctx, func(why string) { addStale(w, oneLine(why)) })
 	}
-	switch err := s.Mesh.Fresh(ctx).(type) { //nolint:errorlint // a wrapped *inventory.Error is only the cause of a stale state
-	case nil:
-	case *inventory.Error:
-		if r.Method == http.MethodGet { // a dry run continues, and returns the error of the change
-			writeError(w, err)
-			return ctx, true
-		}
-	default:
+	if err := s.Mesh.Fresh(ctx); err != nil {
 		w.Header().Set(api.StaleHeader, oneLine(err.Error()))
 	}
-	return ctx, false
+	return ctx
 }
+
+type dryRunKey struct{}
+
+// isDryRun is isDry for the request of a context.
+func isDryRun(ctx context.Context) bool { return ctx.Value(dryRunKey{}) == true }
 
 // isDry reports whether the request is a dry run.
 func isDry(r *http.Request) bool {
@@ -194,15 +181,17 @@ func addStale(w http.ResponseWriter, text string) {
 // needsFreshState reports whether the answer needs the newest state. The status of the head itself and the requests
 // between heads do not.
 func needsFreshState(r *http.Request) bool {
-	local := slices.Contains([]string{"/v1/head", "/v1/backup", "/v1/openapi.yaml", "/v1/openapi.json"}, r.URL.Path) ||
-		strings.HasPrefix(r.URL.Path, api.PathCommands) || !strings.HasPrefix(r.URL.Path, "/v1/")
-	return (r.Method == http.MethodGet || isDry(r)) && !local && r.Header.Get(api.ReadHeader) != api.ReadLocal
+	isAboutHead := slices.Contains([]string{"/v1/head", "/v1/backup", "/v1/openapi.yaml", "/v1/openapi.json"}, r.URL.Path)
+	isForClients := strings.HasPrefix(r.URL.Path, "/v1/") && !strings.HasPrefix(r.URL.Path, api.PathCommands)
+	onlyReads := r.Method == http.MethodGet || isDry(r)
+	return onlyReads && isForClients && !isAboutHead && r.Header.Get(api.ReadHeader) != api.ReadLocal
 }
 
 // oneLine removes line breaks from the value of a header.
 func oneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
 
-func writeError(w http.ResponseWriter, e *inventory.Error) {
+func writeError(w http.ResponseWriter, err error) {
+	e := inventory.AsError(err)
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(api.StatusOf(e.Kind))
 	_ = json.NewEncoder(w).Encode(e) // an error means a closed connection
@@ -211,87 +200,4 @@ func writeError(w http.ResponseWriter, e *inventory.Error) {
 func caller(ctx context.Context) api.Caller {
 	c, _ := ctx.Value(callerKey{}).(api.Caller)
 	return c
-}
-
-// none is an input or output without content.
-type none struct{}
-
-// body is an input or output with only a body.
-type body[T any] struct{ Body T }
-
-// on registers an operation for callers with at least the role min: see Permission.
-func on[I, O any](s *Server, min api.Role, method, path, summary string, do func(ctx context.Context, in *I) (*O, error)) {
-	op := operation(method, path, summary)
-	writes := reflect.TypeFor[O]() == reflect.TypeFor[body[api.Written]]()
-	if writes {
-		op.Parameters = append(op.Parameters, &huma.Param{
-			Name: api.DryRunParameter, In: "query", Schema: &huma.Schema{Type: huma.TypeBoolean},
-			Description: "change nothing, and return the expected changes",
-		})
-	}
-	op.Description = "Role: " + min.String()
-	_, op.SkipValidateBody = reflect.TypeFor[I]().FieldByName("RawBody") // the library validates raw JSON as a string
-	if method != http.MethodGet {
-		op.Middlewares = append(op.Middlewares, func(ctx huma.Context, next func(huma.Context)) {
-			if r, w := humago.Unwrap(ctx); !refuseUnknownParameters(w, r, ctx.Operation()) {
-				next(ctx)
-			}
-		})
-	}
-	if path == api.PathRestore {
-		op.MaxBodyBytes = -1
-		op.Middlewares = append(op.Middlewares, func(ctx huma.Context, next func(huma.Context)) {
-			r, _ := humago.Unwrap(ctx)
-			r.Body = io.NopCloser(backup.Limit(r.Body))
-			next(ctx)
-		})
-	}
-	s.mux.permit(method, path, summary, min)
-	huma.Register(s.api, op, func(ctx context.Context, in *I) (*O, error) {
-		if dry, _ := ctx.Value(dryRunKey{}).(bool); dry && !writes && method != http.MethodGet {
-			return nil, refuse(inventory.Errorf(inventory.KindInvalid, "", "", "this operation has no dry run: nothing was changed"))
-		}
-		out, err := do(ctx, in)
-		addExclusionWarning(ctx, out)
-		return out, refuse(err)
-	})
-}
-
-// refuseUnknownParameters refuses a request with a query parameter that the operation does not have. Otherwise a misspelt
-// dry_run would make the change.
-func refuseUnknownParameters(w http.ResponseWriter, r *http.Request, op *huma.Operation) (refused bool) {
-	query, err := url.ParseQuery(r.URL.RawQuery)
-	for name := range query {
-		known := func(p *huma.Param) bool { return p.In == "query" && p.Name == name }
-		if name != api.DryRunParameter && !slices.ContainsFunc(op.Parameters, known) {
-			err = fmt.Errorf("unknown query parameter %q", name)
-		}
-	}
-	if err != nil {
-		writeError(w, inventory.Errorf(inventory.KindInvalid, "", "", "%v: nothing was changed. /v1/openapi.yaml lists the parameters", err))
-	}
-	return err != nil
-}
-
-func operation(method, path, summary string) huma.Operation {
-	noun, _, _ := strings.Cut(strings.TrimLeft(strings.TrimPrefix(path, "/v1"), "/"), "/")
-	maxBytes, readTimeout := int64(api.MaxRequest), time.Duration(-1)
-	if path == api.PathAdmissions {
-		maxBytes, readTimeout = 64<<10, 5*time.Second
-	}
-	return huma.Operation{
-		OperationID: strings.ToLower(method) + strings.NewReplacer("/v1/", "-", "/", "-", "{", "", "}", "").Replace(path),
-		Method:      method, Path: path, Summary: summary, Tags: []string{noun},
-		Hidden:       path == api.PathAdmissions || strings.HasPrefix(path, api.PathCommands),
-		MaxBodyBytes: maxBytes, BodyReadTimeout: readTimeout,
-	}
-}
-
-// collect renders every element of a sequence. The JSON of an empty list is [], not null.
-func collect[T, W any](seq func(func(*T) bool), render func(*T) W) *body[[]W] {
-	out := &body[[]W]{Body: []W{}}
-	for o := range seq {
-		out.Body = append(out.Body, render(o))
-	}
-	return out
 }

@@ -25,13 +25,12 @@ type nodeTableQuery struct {
 	Page    int    `query:"page" minimum:"1" default:"1" doc:"number of the page"`
 }
 
-func (s *Server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[api.NodeTable], error) {
+func (s *Server) nodeTable(ctx context.Context, q *nodeTableQuery) (api.NodeTable, error) {
 	rows, _ := recently(ctx, s, "rows", func() ([]api.NodeRow, error) {
 		states := s.Reporter.BriefStates(ctx, nil)
 		return nodeRowsOf(s.Mesh.View(), states), nil
 	})
-	table, err := q.table(rows.Body)
-	return &body[api.NodeTable]{table}, err
+	return q.table(rows)
 }
 
 func nodeRowsOf(inv *inventory.Inventory, states []state.NodeState) []api.NodeRow {

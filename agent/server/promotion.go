@@ -46,7 +46,7 @@ func describePromotion(w *api.Written, inv *inventory.Inventory, c inventory.Pro
 	w.Notice = strings.TrimSpace(text + "\n" + w.Notice)
 }
 
-// describePromotion sets the fields about the promotions of a version.
+// setPromotions sets the fields about the promotions of a version.
 func setPromotions(w *api.Version, inv *inventory.Inventory, o *inventory.OSImage, v *inventory.ImageVersion) {
 	if !o.Staged {
 		return

@@ -27,10 +27,9 @@ type recentAnswer struct {
 }
 
 // recently returns the result of compute, or an earlier result with the same key. The caller must not change the result.
-func recently[T any](ctx context.Context, s *Server, key string, compute func() (T, error)) (*body[T], error) {
+func recently[T any](ctx context.Context, s *Server, key string, compute func() (T, error)) (T, error) {
 	if !caller(ctx).IsWebPage {
-		value, err := compute()
-		return &body[T]{value}, err
+		return compute()
 	}
 	stored, _ := s.recent.LoadOrStore(key, new(recentAnswer))
 	last := stored.(*recentAnswer)
@@ -39,7 +38,7 @@ func recently[T any](ctx context.Context, s *Server, key string, compute func() 
 	inv := s.Mesh.View()
 	age := min(time.Duration(inv.Count("node"))*agePerNode, maxAge)
 	if last.inv.Value() == inv && time.Since(last.at) < age {
-		return &body[T]{last.value.(T)}, nil
+		return last.value.(T), nil
 	}
 	start := time.Now()
 	value, err := compute()
@@ -48,5 +47,5 @@ func recently[T any](ctx context.Context, s *Server, key string, compute func() 
 		last.at = start
 		last.value = value
 	}
-	return &body[T]{value}, err
+	return value, err
 }

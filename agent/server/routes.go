@@ -18,11 +18,10 @@ type clusterInput struct {
 }
 
 func (s *Server) clusterRoutes() {
-	on(s, api.RoleReader, "GET", "/v1/cluster", "Show the cluster", func(context.Context, *none) (*body[api.Cluster], error) {
-		c, err := clusterOf(s.Mesh.View())
-		return &body[api.Cluster]{c}, err
+	on(s, api.RoleReader, "GET", "/v1/cluster", "Show the cluster", func(context.Context, *none) (api.Cluster, error) {
+		return clusterOf(s.Mesh.View())
 	})
-	on(s, api.RoleAdmin, "PATCH", "/v1/cluster", "Change the cluster", func(ctx context.Context, in *clusterInput) (*body[api.Written], error) {
+	on(s, api.RoleAdmin, "PATCH", "/v1/cluster", "Change the cluster", func(ctx context.Context, in *clusterInput) (*api.Written, error) {
 		p, err := readPatch[inventory.ClusterSettings]("cluster", "general", in.RawBody)
 		if err != nil {
 			return nil, err
@@ -33,39 +32,37 @@ func (s *Server) clusterRoutes() {
 	on(s, api.RoleAdmin, "DELETE", "/v1/cluster", "Delete the cluster; the heads stay connected", func(ctx context.Context, in *struct {
 		Force bool `query:"force" doc:"also delete all objects"`
 	},
-	) (*body[api.Written], error) {
+	) (*api.Written, error) {
 		return s.write(ctx, inventory.DeleteCluster{Force: in.Force})
 	})
-	on(s, api.RoleAdmin, "POST", "/v1/rename", "Rename an object", func(ctx context.Context, in *body[inventory.Rename]) (*body[api.Written], error) {
+	on(s, api.RoleAdmin, "POST", "/v1/rename", "Rename an object", func(ctx context.Context, in *body[inventory.Rename]) (*api.Written, error) {
 		return s.write(ctx, in.Body)
 	})
-	on(s, api.RoleReader, "GET", "/v1/ca", "Show the CA certificates of the cluster in PEM", func(context.Context, *none) (*body[string], error) {
+	on(s, api.RoleReader, "GET", "/v1/ca", "Show the CA certificates of the cluster in PEM", func(context.Context, *none) (string, error) {
 		cluster, ok := s.Mesh.View().Cluster()
 		if !ok {
-			return nil, inventory.NotFound("cluster", "general")
+			return "", inventory.NotFound("cluster", "general")
 		}
 		certificates := cluster.Secrets.CACert
 		for _, keys := range cluster.Secrets.Trust.Accepted() {
 			certificates += keys.CACert
 		}
-		return &body[string]{certificates}, nil
+		return certificates, nil
 	})
 }
 
 func (s *Server) credentialRoutes() {
-	on(s, api.RoleAdmin, "GET", "/v1/credentials", "List the credentials that are accepted", func(context.Context, *none) (*body[[]api.Credential], error) {
-		inv := s.Mesh.View()
-		return collect(inv.Credentials(), credentialOf), nil
+	on(s, api.RoleAdmin, "GET", "/v1/credentials", "List the credentials that are accepted", func(context.Context, *none) ([]api.Credential, error) {
+		return collect(s.Mesh.View().Credentials(), credentialOf), nil
 	})
 	on(s, api.RoleLocal, "POST", "/v1/credentials/{name}", "Issue a credential", func(ctx context.Context, in *struct {
 		Name string `path:"name"`
 		api.CredentialRequest
 	},
-	) (*body[string], error) {
-		c, err := s.Authority.IssueCredential(ctx, caller(ctx).Asker(), in.Name, in.CredentialRequest)
-		return &body[string]{c}, err
+	) (string, error) {
+		return s.Authority.IssueCredential(ctx, caller(ctx).Asker(), in.Name, in.CredentialRequest)
 	})
-	on(s, api.RoleLocal, "DELETE", "/v1/credentials/{name}", "Revoke all credentials of a name", func(ctx context.Context, in *named) (*body[api.Written], error) {
+	on(s, api.RoleLocal, "DELETE", "/v1/credentials/{name}", "Revoke all credentials of a name", func(ctx context.Context, in *named) (*api.Written, error) {
 		return s.write(ctx, inventory.RevokeCredential{Name: in.Name})
 	})
 }
@@ -73,6 +70,11 @@ func (s *Server) credentialRoutes() {
 // named is an input with only a name in the path.
 type named struct {
 	Name string `path:"name"`
+}
+
+// selection is an input with a selection of nodes in the path.
+type selection struct {
+	Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 }
 
 // change is an input with a name in the path and a body.
@@ -135,19 +137,15 @@ func readObjects[S, W any](s *Server, object string, render func(*inventory.Inve
 		}
 		return w
 	}
-	on(s, api.RoleReader, "GET", path, "List "+inventory.SectionOf(object), func(ctx context.Context, in *SecretsQuery) (*body[[]W], error) {
-		out := &body[[]W]{Body: []W{}}
-		for o := range s.Mesh.View().All(object) {
-			out.Body = append(out.Body, show(ctx, o, in.Secrets))
-		}
-		return out, nil
+	on(s, api.RoleReader, "GET", path, "List "+inventory.SectionOf(object), func(ctx context.Context, in *SecretsQuery) ([]W, error) {
+		return collect(s.Mesh.View().All(object), func(o any) W { return show(ctx, o, in.Secrets) }), nil
 	})
-	on(s, api.RoleReader, "GET", path+"/{name}", "Show one "+object, func(ctx context.Context, in *namedSecrets) (*body[W], error) {
+	on(s, api.RoleReader, "GET", path+"/{name}", "Show one "+object, func(ctx context.Context, in *namedSecrets) (W, error) {
 		o := s.Mesh.View().Named(object, in.Name)
 		if o == nil {
-			return nil, inventory.NotFound(object, in.Name)
+			return *new(W), inventory.NotFound(object, in.Name)
 		}
-		return &body[W]{show(ctx, o, in.Secrets)}, nil
+		return show(ctx, o, in.Secrets), nil
 	})
 }
 
@@ -163,7 +161,7 @@ func writeObjects[T any](s *Server, object string, role api.Role, fields ...stri
 		}
 		return inventory.ExpandNames(object, names)
 	}
-	on(s, api.RoleAdmin, "POST", path, "Add "+section, func(ctx context.Context, in *edit) (*body[api.Written], error) {
+	on(s, api.RoleAdmin, "POST", path, "Add "+section, func(ctx context.Context, in *edit) (*api.Written, error) {
 		names, err := inventory.ExpandNames(object, in.Name)
 		if err != nil {
 			return nil, err
@@ -174,7 +172,7 @@ func writeObjects[T any](s *Server, object string, role api.Role, fields ...stri
 		}
 		return apply(ctx, s, names, p, in.EditQuery, inventory.ModeAdd)
 	})
-	on(s, role, "PATCH", path, "Change "+section, func(ctx context.Context, in *edit) (*body[api.Written], error) {
+	on(s, role, "PATCH", path, "Change "+section, func(ctx context.Context, in *edit) (*api.Written, error) {
 		p, err := readPatch[T](object, in.Name, in.RawBody)
 		if err != nil {
 			return nil, err
@@ -189,7 +187,7 @@ func writeObjects[T any](s *Server, object string, role api.Role, fields ...stri
 		return apply(ctx, s, names, p, in.EditQuery, inventory.ModeChange)
 	})
 	describeBody[T](s, path)
-	on(s, api.RoleAdmin, "DELETE", path, "Delete "+section, func(ctx context.Context, in *named) (*body[api.Written], error) {
+	on(s, api.RoleAdmin, "DELETE", path, "Delete "+section, func(ctx context.Context, in *named) (*api.Written, error) {
 		names, err := existing(ctx, in.Name)
 		if err != nil {
 			return nil, err
@@ -212,8 +210,7 @@ func (s *Server) objectRoutes() {
 	readObjects(s, "otherdev", otherdevOf)
 	writeObjects[inventory.OtherDevSpec](s, "otherdev", api.RoleAdmin)
 	writeObjects[inventory.NodeSpec](s, "node", api.RoleOperator, "localboot", "service", "maintenance")
-	on(s, api.RoleReader, "GET", "/v1/osimages/{name}/kernels", "List the kernels in an image directory on this head", func(_ context.Context, in *named) (*body[[]string], error) {
-		k, err := s.Preparer.Kernels(in.Name)
-		return &body[[]string]{k}, err
+	on(s, api.RoleReader, "GET", "/v1/osimages/{name}/kernels", "List the kernels in an image directory on this head", func(_ context.Context, in *named) ([]string, error) {
+		return s.Preparer.Kernels(in.Name)
 	})
 }

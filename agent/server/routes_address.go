@@ -13,16 +13,14 @@ import (
 
 // addressRoutes registers the operations on reserved addresses.
 func (s *Server) addressRoutes() {
-	on(s, api.RoleReader, "GET", "/v1/addresses/reserved", "List the old addresses that machines may still have", func(context.Context, *struct{}) (*body[[]api.ReservedAddress], error) {
+	on(s, api.RoleReader, "GET", "/v1/addresses/reserved", "List the old addresses that machines may still have", func(context.Context, *none) ([]api.ReservedAddress, error) {
 		inv := s.Mesh.View()
-		out := &body[[]api.ReservedAddress]{Body: []api.ReservedAddress{}}
 		restarts := erasure.RestartsIn(inv)
-		for u := range inv.ReservedAddresses() {
-			out.Body = append(out.Body, api.ReservedAddress{Address: u.Addr, Name: u.Name, Interface: u.Interface, User: inv.UserOf(u), Remedy: addresses.Remedy(inv, restarts, u)})
-		}
-		return out, nil
+		return collect(inv.ReservedAddresses(), func(u *inventory.UsedAddress) api.ReservedAddress {
+			return api.ReservedAddress{Address: u.Addr, Name: u.Name, Interface: u.Interface, User: inv.UserOf(u), Remedy: addresses.Remedy(inv, restarts, u)}
+		}), nil
 	})
-	on(s, api.RoleAdmin, "POST", "/v1/addresses/release", "Release old addresses that no machine uses any more", func(ctx context.Context, in *struct{ Body api.Release }) (*body[api.Written], error) {
+	on(s, api.RoleAdmin, "POST", "/v1/addresses/release", "Release old addresses that no machine uses any more", func(ctx context.Context, in *struct{ Body api.Release }) (*api.Written, error) {
 		if in.Body.Unplugged {
 			return s.confirmUnplugged(ctx, in.Body.Addresses)
 		}
@@ -33,7 +31,7 @@ func (s *Server) addressRoutes() {
 		}
 		warnings := unknownHolders(inv, in.Body.Addresses)
 		if len(found) == 0 {
-			return &body[api.Written]{api.Written{Notice: "nothing was changed: `luna address list` has no such address or name", Warnings: warnings}}, nil
+			return &api.Written{Notice: "nothing was changed: `luna address list` has no such address or name", Warnings: warnings}, nil
 		}
 		var c inventory.ReleaseAddresses
 		for _, u := range found {
@@ -43,33 +41,33 @@ func (s *Server) addressRoutes() {
 		if err != nil {
 			return nil, err
 		}
-		out.Body.Warnings = append(out.Body.Warnings, warnings...)
-		out.Body.Notice = "released " + addresses.List(inv, found)
-		if dry, _ := ctx.Value(dryRunKey{}).(bool); dry {
-			out.Body.Notice = "would release " + addresses.List(inv, found)
+		out.Warnings = append(out.Warnings, warnings...)
+		out.Notice = "released " + addresses.List(inv, found)
+		if isDryRun(ctx) {
+			out.Notice = "would release " + addresses.List(inv, found)
 		}
 		return out, nil
 	})
 }
 
 // confirmUnplugged ends the wait of nodes and addresses for the heads that are down.
-func (s *Server) confirmUnplugged(ctx context.Context, words []string) (*body[api.Written], error) {
+func (s *Server) confirmUnplugged(ctx context.Context, words []string) (*api.Written, error) {
 	addresses, err := addresses.SelectRetired(s.Mesh.View(), words)
 	if err != nil {
 		return nil, err
 	}
 	if len(addresses) == 0 {
-		return &body[api.Written]{api.Written{Notice: "nothing was changed: none of these addresses waits for a head"}}, nil
+		return &api.Written{Notice: "nothing was changed: none of these addresses waits for a head"}, nil
 	}
 	out, err := s.write(ctx, inventory.ReleaseAddresses{Unplugged: addresses})
 	if err != nil {
 		return nil, err
 	}
 	verb := "ended"
-	if dry, _ := ctx.Value(dryRunKey{}).(bool); dry {
+	if isDryRun(ctx) {
 		verb = "would end"
 	}
-	out.Body.Notice = verb + " the wait of " + plural.Count(len(addresses), "address", "addresses") + " for the heads that are down"
+	out.Notice = verb + " the wait of " + plural.Count(len(addresses), "address", "addresses") + " for the heads that are down"
 	return out, nil
 }
 

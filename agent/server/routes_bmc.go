@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
@@ -27,34 +28,23 @@ func (s *Server) bmcRoutes() {
 		Name    string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 		Secrets bool   `query:"secrets" doc:"include the passwords"`
 	},
-	) (*body[[]api.BMC], error) {
+	) ([]api.BMC, error) {
 		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err
 		}
 		show := reveal(ctx, in.Secrets)
-		out := &body[[]api.BMC]{Body: make([]api.BMC, 0, len(nodes))}
-		for _, n := range nodes {
-			out.Body = append(out.Body, bmcOf(inv, n, show))
-		}
-		return out, nil
+		return collect(slices.Values(nodes), func(n *inventory.Node) api.BMC { return bmcOf(inv, n, show) }), nil
 	})
-	on(s, api.RoleReader, "GET", "/v1/nodes/{name}/bmc/facts", "Show serial numbers, firmware versions and health, and ask the BMCs for newer values", func(ctx context.Context, in *struct {
-		Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
-	},
-	) (*body[map[string]inventory.BMCFacts], error) {
+	on(s, api.RoleReader, "GET", "/v1/nodes/{name}/bmc/facts", "Show serial numbers, firmware versions and health, and ask the BMCs for newer values", func(ctx context.Context, in *selection) (map[string]inventory.BMCFacts, error) {
 		nodes, err := selectNodes(s.Mesh.View(), "", in.Name)
-		out := &body[map[string]inventory.BMCFacts]{map[string]inventory.BMCFacts{}}
-		if err == nil {
-			out.Body = s.Power.BMCFacts(ctx, nodes)
+		if err != nil {
+			return nil, err
 		}
-		return out, err
+		return s.Power.BMCFacts(ctx, nodes), nil
 	})
-	on(s, api.RoleAdmin, "POST", "/v1/bmc-certificates", "Accept new certificates of BMCs", func(ctx context.Context, in *struct {
-		Body inventory.AcceptCertificates
-	},
-	) (*body[api.Written], error) {
+	on(s, api.RoleAdmin, "POST", "/v1/bmc-certificates", "Accept new certificates of BMCs", func(ctx context.Context, in *body[inventory.AcceptCertificates]) (*api.Written, error) {
 		return s.write(ctx, in.Body)
 	})
 }

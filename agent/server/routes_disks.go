@@ -41,7 +41,7 @@ func disksOf(inv *inventory.Inventory, n *inventory.Node, use string) *api.NodeD
 
 // diskRoutes registers the operations on a disk layout.
 func (s *Server) diskRoutes() {
-	on(s, api.RoleOperator, "POST", "/v1/nodes/{name}/reinstall", "Reinstall nodes with a disk layout at their next boot", func(ctx context.Context, in *change[api.Reinstall]) (*body[api.Written], error) {
+	on(s, api.RoleOperator, "POST", "/v1/nodes/{name}/reinstall", "Reinstall nodes with a disk layout at their next boot", func(ctx context.Context, in *change[api.Reinstall]) (*api.Written, error) {
 		r := in.Body
 		if c := caller(ctx); r != (api.Reinstall{Cancel: r.Cancel}) && c.Role < api.RoleAdmin {
 			return nil, denied(c, api.RoleAdmin)
@@ -50,13 +50,13 @@ func (s *Server) diskRoutes() {
 			Wipe: r.Wipe, EraseOthers: r.EraseOthers, ErasePreserved: r.ErasePreserved, Erase: r.Erase, Adopt: r.Adopt, Cancel: r.Cancel,
 		})
 	})
-	on(s, api.RoleAdmin, "POST", "/v1/nodes/{name}/adopt", "Give nodes the installation and the preserved file systems on their disks at their next boot", func(ctx context.Context, in *change[api.Adoption]) (*body[api.Written], error) {
+	on(s, api.RoleAdmin, "POST", "/v1/nodes/{name}/adopt", "Give nodes the installation and the preserved file systems on their disks at their next boot", func(ctx context.Context, in *change[api.Adoption]) (*api.Written, error) {
 		return requestDisks(ctx, s, in.Name, inventory.ReinstallNodes{Adopt: true, KeepSystem: true})
 	})
 }
 
 // requestDisks gives the request c to a selection of nodes.
-func requestDisks(ctx context.Context, s *Server, selection string, c inventory.ReinstallNodes) (*body[api.Written], error) {
+func requestDisks(ctx context.Context, s *Server, selection string, c inventory.ReinstallNodes) (*api.Written, error) {
 	inv := s.Mesh.View()
 	nodes, err := selectNodes(inv, "", selection)
 	if err != nil {
@@ -81,18 +81,17 @@ func requestDisks(ctx context.Context, s *Server, selection string, c inventory.
 	if err != nil || len(nodes) == 0 {
 		return out, err
 	}
-	w := &out.Body
 	if !c.Cancel {
 		effect := erasure.Describe(c)
 		if len(hasDisks) == 0 {
 			effect = "the next boot of " + hostlist.Compress(c.Nodes) + " erases " + erasure.ErasedAfterNetboot
 		}
-		if w.Entry == 0 {
+		if out.Entry == 0 {
 			effect = "after this change, " + effect
 		}
-		w.Notice = strings.TrimSpace(effect + "\n" + w.Notice)
+		out.Notice = strings.TrimSpace(effect + "\n" + out.Notice)
 	}
-	announce(w, erasure.Obstacles(inv, c, nodes), w.Changes != nil)
+	announce(out, erasure.Obstacles(inv, c, nodes), out.Changes != nil)
 	return out, nil
 }
 

@@ -40,30 +40,22 @@ const maxFollowers = 20
 
 // eventRoutes registers the list of events. The answer has one Event in JSON on each line.
 func (s *Server) eventRoutes() {
-	const summary = "List what the heads have observed of nodes and unknown machines"
-	op := operation("GET", api.PathEvents, summary)
-	op.Description = "Role: " + api.RoleReader.String()
-	parameter := func(name, kind, doc string) *huma.Param {
-		return &huma.Param{Name: name, In: "query", Description: doc, Schema: &huma.Schema{Type: kind}}
-	}
+	op := s.operation(api.RoleReader, "GET", api.PathEvents, "List what the heads have observed of nodes and unknown machines")
 	op.Parameters = []*huma.Param{
-		parameter("node", huma.TypeString, "selection of nodes: a hostlist, @tag or %group; all machines by default"),
-		parameter("mac", huma.TypeString, "MAC address of a machine"),
-		parameter("since", huma.TypeString, "time of the oldest event, for example 2026-06-01T12:00:00Z; by default, all events of the selected machines, or the last hour of all machines"),
-		parameter("follow", huma.TypeBoolean, "continue with new events until the client closes the connection; a changed event is sent again"),
-		parameter("local", huma.TypeBoolean, "only the DHCP requests to the answering head, and the files that the head has sent"),
+		queryParameter("node", huma.TypeString, "selection of nodes: a hostlist, @tag or %group; all machines by default"),
+		queryParameter("mac", huma.TypeString, "MAC address of a machine"),
+		queryParameter("since", huma.TypeString, "time of the oldest event, for example 2026-06-01T12:00:00Z; by default, all events of the selected machines, or the last hour of all machines"),
+		queryParameter("follow", huma.TypeBoolean, "continue with new events until the client closes the connection; a changed event is sent again"),
+		queryParameter("local", huma.TypeBoolean, "only the DHCP requests to the answering head, and the files that the head has sent"),
 	}
 	schema := huma.SchemaFromType(s.api.OpenAPI().Components.Schemas, reflect.TypeFor[api.Event]())
 	op.Responses = map[string]*huma.Response{"200": {
 		Description: "one Event on each line, the newest last", Content: map[string]*huma.MediaType{"application/x-ndjson": {Schema: schema}},
 	}}
-	s.api.OpenAPI().AddOperation(&op)
-	s.mux.permit("GET", api.PathEvents, summary, api.RoleReader)
-	s.mux.HandleFunc("GET "+api.PathEvents, func(w http.ResponseWriter, r *http.Request) {
+	s.handle(op, func(w http.ResponseWriter, r *http.Request) error {
 		q, err := s.eventQuery(r.URL.Query())
 		if err != nil {
-			writeError(w, inventory.AsError(err))
-			return
+			return err
 		}
 		w.Header().Set("Content-Type", "application/x-ndjson")
 		out := json.NewEncoder(w)
@@ -78,15 +70,15 @@ func (s *Server) eventRoutes() {
 		if follow, _ := strconv.ParseBool(r.URL.Query().Get("follow")); follow {
 			defer s.followers.Add(-1)
 			if s.followers.Add(1) > maxFollowers && caller(r.Context()).Role < api.RoleAdmin { // readers cannot lock out administrators
-				writeError(w, inventory.Errorf(inventory.KindRefused, "", "", "%d clients already follow the events on this head: use a different head", maxFollowers))
-				return
+				return inventory.Errorf(inventory.KindRefused, "", "", "%d clients already follow the events on this head: use a different head", maxFollowers)
 			}
 			ctx, cancel := context.WithCancel(r.Context())
 			defer cancel()
 			go s.whileAllowed(ctx, r, api.RoleReader, cancel)
 			s.Observer.Follow(ctx, q, emit)
-			return
+			return nil
 		}
 		_ = emit(s.Observer.Events(r.Context(), q)) // an error means a closed connection
+		return nil
 	})
 }

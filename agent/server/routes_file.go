@@ -34,22 +34,18 @@ func (s *Server) fileRoutes() {
 		Node string `query:"node" doc:"only the files that this node gets"`
 		SecretsQuery
 	},
-	) (*body[[]api.File], error) {
+	) ([]api.File, error) {
 		files, _, err := filesFor(s.Mesh.View(), in.Node)
-		out := &body[[]api.File]{Body: make([]api.File, len(files))}
-		for i, f := range files {
-			out.Body[i] = hiddenFile(ctx, fileOf(f), in.Secrets)
-		}
-		return out, err
+		return collect(slices.Values(files), func(f *inventory.File) api.File { return hiddenFile(ctx, fileOf(f), in.Secrets) }), err
 	})
 	on(s, api.RoleReader, "GET", "/v1/files/{name}", "Show one file", func(ctx context.Context, in *struct {
 		Name string `path:"name" doc:"name of the file, with %2F for each slash"`
 		Node string `query:"node" doc:"the name is a path: show the file that this node gets there, with the rendered content"`
 		SecretsQuery
 	},
-	) (*body[api.File], error) {
+	) (api.File, error) {
 		f, err := findFile(s.Mesh.View(), &s.renderers, in.Name, in.Node)
-		return &body[api.File]{hiddenFile(ctx, f, in.Secrets)}, err
+		return hiddenFile(ctx, f, in.Secrets), err
 	})
 	writeObjects[inventory.FileSettings](s, "file", api.RoleAdmin)
 }
@@ -80,8 +76,7 @@ func maskLaterSecrets(inv *inventory.Inventory, e *inventory.Entry, rendered []a
 	}
 	for i, c := range e.Changes {
 		if c.Object == "file" && secret[c.ID] {
-			was, is := inventory.MaskContents(c.Docs(inv, inv))
-			rendered[i].Before, rendered[i].After = encoded(was), encoded(is)
+			rendered[i].Before, rendered[i].After = inventory.MaskContents(c.Docs(inv, inv))
 		}
 	}
 }

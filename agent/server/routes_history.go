@@ -35,18 +35,18 @@ func (s *Server) historyRoutes() {
 		Limit  int    `query:"limit" default:"100" doc:"maximum number of entries; 0 for all"`
 		Check  bool   `query:"check_undo" doc:"set undoable; a request checks entries for one second, and the next request continues"`
 	},
-	) (*body[[]api.Entry], error) {
-		out := &body[[]api.Entry]{Body: []api.Entry{}}
+	) ([]api.Entry, error) {
+		out := []api.Entry{}
 		for e := range s.Mesh.View().Entries() {
-			if in.Limit > 0 && len(out.Body) == in.Limit {
+			if in.Limit > 0 && len(out) == in.Limit {
 				break
 			}
 			if e.Touches(in.Object, in.Name) {
-				out.Body = append(out.Body, entryOf(e))
+				out = append(out, entryOf(e))
 			}
 		}
 		if in.Check {
-			s.undos.mark(ctx, s, out.Body)
+			s.undos.mark(ctx, s, out)
 		}
 		return out, nil
 	})
@@ -54,20 +54,20 @@ func (s *Server) historyRoutes() {
 		ID      uint64 `path:"id"`
 		Secrets bool   `query:"secrets" doc:"include the passwords"`
 	},
-	) (*body[api.Entry], error) {
+	) (api.Entry, error) {
 		inv := s.Mesh.View()
 		e, ok := inv.Entry(in.ID)
 		if !ok {
-			return nil, inventory.Errorf(inventory.KindNotFound, "log", strconv.FormatUint(in.ID, 10), "there is no entry %d in the log: luna log lists them", in.ID)
+			return api.Entry{}, inventory.Errorf(inventory.KindNotFound, "log", strconv.FormatUint(in.ID, 10), "there is no entry %d in the log: luna log lists them", in.ID)
 		}
 		out := entryOf(e)
 		out.Changes = changesOf(ctx, inv, inv, e.Changes, in.Secrets)
 		if !in.Secrets {
 			maskLaterSecrets(inv, e, out.Changes)
 		}
-		return &body[api.Entry]{out}, nil
+		return out, nil
 	})
-	on(s, api.RoleAdmin, "POST", "/v1/log/{id}/undo", "Revert a change", func(ctx context.Context, in *numbered) (*body[api.Written], error) {
+	on(s, api.RoleAdmin, "POST", "/v1/log/{id}/undo", "Revert a change", func(ctx context.Context, in *numbered) (*api.Written, error) {
 		return s.write(ctx, inventory.UndoChange{Entry: in.ID})
 	})
 }
@@ -78,10 +78,10 @@ func (s *Server) documentRoutes() {
 		Object string `query:"object" doc:"type of the object"`
 		Name   string `query:"name" doc:"name of the object"`
 	},
-	) (*body[inventory.Document], error) {
+	) (inventory.Document, error) {
 		inv := s.Mesh.View()
 		if c, ok := inv.Cluster(); !ok || c.Deleted {
-			return nil, inventory.NotFound("cluster", "general")
+			return inventory.Document{}, inventory.NotFound("cluster", "general")
 		}
 		var d inventory.Document
 		if in.Object == "" {
@@ -94,21 +94,20 @@ func (s *Server) documentRoutes() {
 			d.Mask()
 		}
 		if in.Object != "" && !d.Only(in.Object, in.Name) {
-			return nil, inventory.NotFound(in.Object, in.Name)
+			return inventory.Document{}, inventory.NotFound(in.Object, in.Name)
 		}
-		return &body[inventory.Document]{d}, nil
+		return d, nil
 	})
 	on(s, api.RoleAdmin, "POST", "/v1/document", "Apply a document; if one change is refused, nothing is changed", func(ctx context.Context, in *struct {
 		Mode    string          `query:"mode" enum:",replace,prune,add,change,delete,absent" doc:"empty: add new objects and change existing objects; replace: also delete the interfaces and connections of the groups and otherdevs in the document, if missing in the document; prune: also delete all objects missing in the document; add: no object may exist before; change: every object must exist before; delete: delete the objects, and every object must exist before; absent: delete the objects, and ignore missing objects"`
 		RawBody json.RawMessage `contentType:"application/json"`
 	},
-	) (*body[api.Written], error) {
+	) (*api.Written, error) {
 		mode := inventory.Mode(in.Mode)
 		var d inventory.Document
 		if err := readDocument(e94f7f4.Document(in.RawBody), &d); err != nil {
 			return nil, err
 		}
-		in.RawBody = nil // has 50 MB for 100,000 nodes
 		s.keepUnknown(ctx, &d, mode)
 		return s.write(ctx, inventory.Apply{Document: d, Mode: mode})
 	})

@@ -50,7 +50,7 @@ func (s *Server) netbootRoutes() {
 	readObjects(s, "netboot", netbootOf)
 	writeObjects[inventory.NetbootSettings](s, "netboot", api.RoleAdmin)
 	s.uploadRoute()
-	on(s, api.RoleAdmin, "POST", "/v1/nodes/{name}/netboot", "Select a netboot entry for the next boot of nodes", func(ctx context.Context, in *change[api.NetbootOnce]) (*body[api.Written], error) {
+	on(s, api.RoleAdmin, "POST", "/v1/nodes/{name}/netboot", "Select a netboot entry for the next boot of nodes", func(ctx context.Context, in *change[api.NetbootOnce]) (*api.Written, error) {
 		_ = s.Mesh.Fresh(ctx) // without a leader, the change fails later with a better error
 		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, "", in.Name)
@@ -73,37 +73,25 @@ func (s *Server) netbootRoutes() {
 		}
 		out, err := s.write(ctx, c)
 		if err == nil && c.Entry == "" {
-			out.Body.Undoable = false
+			out.Undoable = false
 		}
 		return out, err
 	})
 }
 
-// uploadRoute registers an operation without the library, which would read the whole file into memory.
 func (s *Server) uploadRoute() {
-	const path, summary = api.PathUploads + "{name}", "Upload a file for netboot entries"
-	op := operation("PUT", path, summary)
-	op.Description = "Role: " + api.RoleAdmin.String()
-	op.Parameters = []*huma.Param{{Name: "name", In: "path", Required: true, Description: "SHA-256 of the file", Schema: &huma.Schema{Type: huma.TypeString}}}
+	op := s.operation(api.RoleAdmin, "PUT", api.PathUploads+"{name}", "Upload a file for netboot entries")
+	op.Parameters = []*huma.Param{nameParameter("SHA-256 of the file")}
 	op.RequestBody = &huma.RequestBody{Content: map[string]*huma.MediaType{"application/octet-stream": {}}}
 	op.Responses = map[string]*huma.Response{"204": {Description: "entries can name the file as NAME@sha256:HASH"}}
-	s.api.OpenAPI().AddOperation(&op)
-	s.mux.permit("PUT", path, summary, api.RoleAdmin)
-	s.mux.HandleFunc("PUT "+path, func(w http.ResponseWriter, r *http.Request) {
-		if refuseUnknownParameters(w, r, &op) || refuseDry(w, r) {
-			return
+	s.handle(op, func(w http.ResponseWriter, r *http.Request) error {
+		if r.ContentLength < 0 || r.ContentLength > inventory.MaxUpload {
+			return inventory.Errorf(inventory.KindInvalid, "netboot", "", "an upload needs a Content-Length of at most %d GiB", inventory.MaxUpload>>30)
 		}
-		if err := s.upload(r); err != nil {
-			writeError(w, inventory.AsError(err))
-			return
+		if err := s.Images.Upload(r.Context(), r.PathValue("name"), r.ContentLength, r.Body); err != nil {
+			return err
 		}
 		w.WriteHeader(http.StatusNoContent)
+		return nil
 	})
-}
-
-func (s *Server) upload(r *http.Request) error {
-	if r.ContentLength < 0 || r.ContentLength > inventory.MaxUpload {
-		return inventory.Errorf(inventory.KindInvalid, "netboot", "", "an upload needs a Content-Length of at most %d GiB", inventory.MaxUpload>>30)
-	}
-	return s.Images.Upload(r.Context(), r.PathValue("name"), r.ContentLength, r.Body)
 }

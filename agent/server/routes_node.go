@@ -15,44 +15,44 @@ func (s *Server) nodeRoutes() {
 		Group string `query:"group" doc:"name of a group; all groups by default"`
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
 	},
-	) (*body[[]api.Node], error) {
+	) ([]api.Node, error) {
 		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, in.Group, in.Names)
 		if err != nil {
 			return nil, err
 		}
-		out := &body[[]api.Node]{Body: make([]api.Node, 0, len(nodes))}
+		out := make([]api.Node, 0, len(nodes))
 		render := newNodeRenderer(inv)
 		for _, n := range nodes {
 			node := render.node(n)
 			if in.Names != "" {
 				node.Initrd, node.Hardware = initrdOf(inv, n), hardwareOf(inv, n)
 			}
-			out.Body = append(out.Body, node)
+			out = append(out, node)
 		}
-		s.fillProgress(ctx, out.Body)
-		hideOutput(ctx, out.Body)
+		s.fillProgress(ctx, out)
+		hideOutput(ctx, out)
 		return out, nil
 	})
 	on(s, api.RoleReader, "GET", "/v1/known-hosts", "Show the SSH host keys of nodes", func(_ context.Context, in *struct {
 		Group string `query:"group" doc:"name of a group; all groups by default"`
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
 	},
-	) (*body[api.KnownHosts], error) {
+	) (api.KnownHosts, error) {
 		nodes, err := selectNodes(s.Mesh.View(), in.Group, in.Names)
 		if err != nil {
-			return nil, err
+			return api.KnownHosts{}, err
 		}
-		return &body[api.KnownHosts]{s.Exporter.KnownHosts(nodes)}, nil
+		return s.Exporter.KnownHosts(nodes), nil
 	})
-	on(s, api.RoleReader, "GET", "/v1/machines", "List the unknown machines", func(ctx context.Context, _ *struct{}) (*body[[]api.Machine], error) {
-		return &body[[]api.Machine]{s.machines(ctx)}, nil
+	on(s, api.RoleReader, "GET", "/v1/machines", "List the unknown machines", func(ctx context.Context, _ *none) ([]api.Machine, error) {
+		return s.machines(ctx), nil
 	})
-	on(s, api.RoleReader, "GET", "/v1/nodes/{name}", "Show a node", func(ctx context.Context, in *named) (*body[api.Node], error) {
+	on(s, api.RoleReader, "GET", "/v1/nodes/{name}", "Show a node", func(ctx context.Context, in *named) (api.Node, error) {
 		inv := s.Mesh.View()
 		n, ok := inv.Node(in.Name)
 		if !ok {
-			return nil, inventory.NotFound("node", in.Name)
+			return api.Node{}, inventory.NotFound("node", in.Name)
 		}
 		one := []api.Node{newNodeRenderer(inv).node(n)}
 		one[0].Initrd, one[0].Hardware = initrdOf(inv, n), hardwareOf(inv, n)
@@ -61,25 +61,24 @@ func (s *Server) nodeRoutes() {
 		}
 		s.fillProgress(ctx, one)
 		hideOutput(ctx, one)
-		return &body[api.Node]{one[0]}, nil
+		return one[0], nil
 	})
 	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/script/{step}", "Show the boot script or the installation script of a node", func(ctx context.Context, in *struct {
 		Name string `path:"name"`
 		Step string `path:"step" enum:"boot,install"`
 	},
-	) (*body[string], error) {
+	) (string, error) {
 		n, ok := s.Mesh.View().Node(in.Name)
 		if !ok {
-			return nil, inventory.NotFound("node", in.Name)
+			return "", inventory.NotFound("node", in.Name)
 		}
 		reveal(ctx, true)
-		text, err := s.Exporter.Script(n, in.Step)
-		return &body[string]{text}, err
+		return s.Exporter.Script(n, in.Step)
 	})
 	on(s, api.RoleAdmin, "POST", "/v1/nodes", "Add a node with the next automatic name", func(ctx context.Context, in *struct {
 		RawBody json.RawMessage `contentType:"application/json"`
 	},
-	) (*body[api.Written], error) {
+	) (*api.Written, error) {
 		p, err := readPatch[inventory.NodeSpec]("node", "", in.RawBody)
 		if err != nil {
 			return nil, err
@@ -139,6 +138,15 @@ func selectNodes(inv *inventory.Inventory, group, names string) ([]*inventory.No
 		}
 	}
 	return list, nil
+}
+
+// selectNames returns the names of the nodes in a selection, or nil without a selection.
+func (s *Server) selectNames(list string) ([]string, error) {
+	if list == "" {
+		return nil, nil
+	}
+	nodes, err := selectNodes(s.Mesh.View(), "", list)
+	return collect(slices.Values(nodes), func(n *inventory.Node) string { return n.Name }), err
 }
 
 // fillProgress sets the percentage of nodes with a running download.

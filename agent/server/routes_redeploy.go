@@ -24,7 +24,7 @@ func (s *Server) redeployRoutes() {
 		Turns bool   `query:"turns" doc:"the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system"`
 		Aim   string `query:"aim" doc:"the field aim of POST /v1/turns, as JSON. Without it, the target is the version of an ordinary boot"`
 	},
-	) (*body[[]api.Deployment], error) {
+	) ([]api.Deployment, error) {
 		if c := caller(ctx); in.Kexec && c.Role < api.RoleAdmin { // before the first restart
 			return nil, denied(c, api.RoleAdmin)
 		}
@@ -39,25 +39,24 @@ func (s *Server) redeployRoutes() {
 		}
 		all := s.Redeploy.Deployments(inv, nodes)
 		s.Redeploy.AddStandings(inv, all, in.Turns)
-		return &body[[]api.Deployment]{s.withStates(ctx, all)}, nil
+		return s.withStates(ctx, all), nil
 	})
-	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, in *named) (*body[api.Kexec], error) {
+	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, in *named) (api.Kexec, error) {
 		n, ok := s.Mesh.View().Node(in.Name)
 		if !ok {
-			return nil, inventory.NotFound("node", in.Name)
+			return api.Kexec{}, inventory.NotFound("node", in.Name)
 		}
 		reveal(ctx, true)
-		k, err := s.Redeploy.Kexec(n)
-		return &body[api.Kexec]{k}, err
+		return s.Redeploy.Kexec(n)
 	})
-	on(s, api.RoleOperator, "POST", "/v1/nodes/{name}/restarts", "Record that a restart of a node is intended", func(ctx context.Context, in *change[api.Restart]) (*none, error) {
+	register(s, api.RoleOperator, "POST", "/v1/nodes/{name}/restarts", "Record that a restart of a node is intended", func(ctx context.Context, in *change[api.Restart]) (*none, error) {
 		n, ok := s.Mesh.View().Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
 		}
 		return &none{}, s.Redeploy.RecordRestart(ctx, n, in.Body)
 	})
-	on(s, api.RoleAdmin, "GET", "/v1/versions/{name}/boot/{file}", "Download the kernel or the initrd of a version", func(ctx context.Context, in *struct {
+	register(s, api.RoleAdmin, "GET", "/v1/versions/{name}/boot/{file}", "Download the kernel or the initrd of a version", func(ctx context.Context, in *struct {
 		Name string `path:"name"`
 		File string `path:"file" enum:"kernel,initrd"`
 		Card string `query:"card" doc:"network card for the small initrd, as in the iPXE setting busid; by default the complete initrd"`
@@ -79,23 +78,22 @@ func (s *Server) redeployRoutes() {
 		}}, nil
 	})
 	// A thousand commands can wait for one canary, so this request is much cheaper than a deployment.
-	on(s, api.RoleOperator, "GET", "/v1/turns/{name}", "List the selected nodes on which a rollout works", func(_ context.Context, in *named) (*body[[]string], error) {
+	on(s, api.RoleOperator, "GET", "/v1/turns/{name}", "List the selected nodes on which a rollout works", func(_ context.Context, in *named) ([]string, error) {
 		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err
 		}
-		return &body[[]string]{s.Redeploy.Busy(inv, nodes)}, nil
+		return s.Redeploy.Busy(inv, nodes), nil
 	})
-	on(s, api.RoleOperator, "POST", "/v1/turns", "Record the results of a rollout, and ask which nodes may restart", func(ctx context.Context, in *body[canary.TurnRequest]) (*body[canary.Turns], error) {
+	on(s, api.RoleOperator, "POST", "/v1/turns", "Record the results of a rollout, and ask which nodes may restart", func(ctx context.Context, in *body[canary.TurnRequest]) (canary.Turns, error) {
 		if in.Body.Overrule != nil && !in.Body.Plan {
 			if c := caller(ctx); c.Role < api.RoleAdmin {
-				return nil, denied(c, api.RoleAdmin)
+				return canary.Turns{}, denied(c, api.RoleAdmin)
 			}
 			audit.Of(ctx).Begin("POST /v1/turns (overrule)", hostlist.Compress(in.Body.Overrule))
 		}
-		answer, err := s.Redeploy.Turns(ctx, in.Body)
-		return &body[canary.Turns]{answer}, err
+		return s.Redeploy.Turns(ctx, in.Body)
 	})
 }
 

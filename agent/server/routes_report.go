@@ -20,25 +20,18 @@ func (s *Server) reportRoutes() {
 	on(s, api.RoleAdmin, "GET", "/v1/report", "Collect the data for a bug report, without secrets", func(ctx context.Context, in *struct {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; the nodes with a problem by default"`
 	},
-	) (*body[api.Report], error) {
-		var names []string
-		if in.Names != "" {
-			nodes, err := selectNodes(s.Mesh.View(), "", in.Names)
-			if err != nil {
-				return nil, err
-			}
-			for _, n := range nodes {
-				names = append(names, n.Name)
-			}
+	) (api.Report, error) {
+		names, err := s.selectNames(in.Names)
+		if err != nil {
+			return api.Report{}, err
 		}
 		reveal(ctx, true) // a console can show secrets that Luna does not know
-		r, err := (&reporter{Draft: bugreport.NewDraft(), s: s}).collect(ctx, names)
-		return &body[api.Report]{r}, err
+		return (&reporter{Draft: bugreport.NewDraft(), s: s}).collect(ctx, names)
 	})
-	on(s, api.RoleHead, "GET", api.PathHeadLog, "Show the recent log of this head", func(ctx context.Context, _ *none) (*body[api.HeadLog], error) {
+	on(s, api.RoleHead, "GET", api.PathHeadLog, "Show the recent log of this head", func(ctx context.Context, _ *none) (api.HeadLog, error) {
 		log, err := s.headLog(ctx, nil)
 		log.Change = newestChange(s.Mesh.View())
-		return &body[api.HeadLog]{log}, err
+		return log, err
 	})
 }
 
@@ -86,7 +79,7 @@ func (r *reporter) addCluster(ctx context.Context, inv *inventory.Inventory) {
 	r.Add("why.json", func() (any, error) { return r.s.Explainer.Why(ctx, nil), nil })
 	r.Add("unknown-machines.json", func() (any, error) { return r.s.machines(ctx), nil })
 	r.Add("changes.json", func() (any, error) {
-		entries := collect(inv.Entries(), entryOf).Body
+		entries := collect(inv.Entries(), entryOf)
 		return entries[:min(len(entries), bugreport.MaxChanges)], nil
 	})
 	r.AddPublic("settings/cluster.json", func() (any, error) { return clusterOf(inv) })
@@ -100,11 +93,7 @@ func (r *reporter) addCluster(ctx context.Context, inv *inventory.Inventory) {
 
 func addSettings[S, W any](d *bugreport.Draft, inv *inventory.Inventory, object string, render func(*inventory.Inventory, *S) W) {
 	d.AddPublic("settings/"+inventory.SectionOf(object)+".json", func() (any, error) {
-		all := []W{}
-		for o := range inv.All(object) {
-			all = append(all, render(inv, o.(*S)))
-		}
-		return all, nil
+		return collect(inv.All(object), func(o any) W { return render(inv, o.(*S)) }), nil
 	})
 }
 

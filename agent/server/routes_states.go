@@ -17,25 +17,17 @@ type statesQuery struct {
 }
 
 func (s *Server) stateRoutes() {
-	on(s, api.RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *statesQuery) (*body[[]state.NodeState], error) {
-		states := s.Reporter.States
-		if in.Brief {
-			states = s.Reporter.BriefStates
-		}
-		if in.Names == "" {
-			return &body[[]state.NodeState]{states(ctx, nil)}, nil
-		}
-		nodes, err := selectNodes(s.Mesh.View(), "", in.Names)
+	on(s, api.RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *statesQuery) ([]state.NodeState, error) {
+		names, err := s.selectNames(in.Names)
 		if err != nil {
 			return nil, err
 		}
-		names := make([]string, 0, len(nodes))
-		for _, n := range nodes {
-			names = append(names, n.Name)
+		if in.Brief {
+			return s.Reporter.BriefStates(ctx, names), nil
 		}
-		return &body[[]state.NodeState]{states(ctx, names)}, nil
+		return s.Reporter.States(ctx, names), nil
 	})
-	on(s, api.RoleReader, "GET", "/v1/node-names", "List only the names and the tags of all nodes", func(context.Context, *none) (*body[api.NodeNames], error) {
+	on(s, api.RoleReader, "GET", "/v1/node-names", "List only the names and the tags of all nodes", func(context.Context, *none) (api.NodeNames, error) {
 		out := api.NodeNames{Names: []string{}, Tags: []string{}}
 		tags := map[string]bool{}
 		for n := range s.Mesh.View().Nodes() {
@@ -45,18 +37,18 @@ func (s *Server) stateRoutes() {
 			}
 		}
 		out.Tags = append(out.Tags, slices.Sorted(maps.Keys(tags))...)
-		return &body[api.NodeNames]{out}, nil
+		return out, nil
 	})
 	on(s, api.RoleReader, "GET", "/v1/hardware", "Compare the hardware of nodes with their groups", func(_ context.Context, in *struct {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
 	},
-	) (*body[[]hardware.GroupHardware], error) {
+	) ([]hardware.GroupHardware, error) {
 		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, "", in.Names)
 		if err != nil {
 			return nil, err
 		}
-		return &body[[]hardware.GroupHardware]{hardware.Compare(inv, nodes)}, nil
+		return hardware.Compare(inv, nodes), nil
 	})
 }
 

@@ -73,19 +73,15 @@ func (s *Server) syncRoutes() {
 		}
 		return setups, err
 	}
-	on(s, api.RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]filesync.Receipt]) (*none, error) {
+	register(s, api.RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]filesync.Receipt]) (*none, error) {
 		return &none{}, s.Redeploy.RecordSyncs(ctx, in.Body)
 	})
-	on(s, api.RoleOperator, "POST", "/v1/surveys", "Record which configured network cards running nodes lack", func(ctx context.Context, in *body[[]filesync.Survey]) (*none, error) {
+	register(s, api.RoleOperator, "POST", "/v1/surveys", "Record which configured network cards running nodes lack", func(ctx context.Context, in *body[[]filesync.Survey]) (*none, error) {
 		return &none{}, s.Redeploy.RecordSurveys(ctx, in.Body)
 	})
-	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/setup", "Show the files and accounts of nodes, with their secrets", func(ctx context.Context, in *struct {
-		Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
-	},
-	) (*body[filesync.Setups], error) {
+	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/setup", "Show the files and accounts of nodes, with their secrets", func(ctx context.Context, in *selection) (filesync.Setups, error) {
 		reveal(ctx, true)
-		setups, err := collect(ctx, in.Name)
-		return &body[filesync.Setups]{setups}, err
+		return collect(ctx, in.Name)
 	})
 	job(s, api.RoleAdmin, "/v1/nodes/{name}/sync", "Give running nodes their files and accounts, with the SSH keys of root on this head",
 		func(ctx context.Context, _ inventory.Asker, selection string, r filesync.SyncRequest, progress func(api.JobEvent)) error {

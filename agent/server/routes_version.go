@@ -17,22 +17,22 @@ import (
 
 // versionRoutes registers the operations on the versions of osimages.
 func (s *Server) versionRoutes() {
-	on(s, api.RoleAdmin, "DELETE", "/v1/versions/{name}", "Delete a version of an osimage, unless nodes boot or run the version", func(ctx context.Context, in *named) (*body[api.Written], error) {
+	on(s, api.RoleAdmin, "DELETE", "/v1/versions/{name}", "Delete a version of an osimage, unless nodes boot or run the version", func(ctx context.Context, in *named) (*api.Written, error) {
 		return s.write(ctx, inventory.DeleteVersion{Version: in.Name})
 	})
 	on(s, api.RoleAdmin, "POST", "/v1/osimages/{name}/rollback", "Let the nodes of an osimage boot an earlier version", func(ctx context.Context, in *struct {
 		Name string `path:"name"`
 		To   string `query:"to" doc:"ID of the version, or its beginning; by default the newest earlier version that has run and has not failed"`
 	},
-	) (*body[api.Written], error) {
+	) (*api.Written, error) {
 		before := s.Mesh.View()
 		r, err := inventory.RollbackOf(before, in.Name, in.To)
 		if err != nil {
 			return nil, err
 		}
 		out, err := s.write(ctx, r.Change())
-		if err == nil && (out.Body.Entry != 0 || len(out.Body.Changes) > 0) {
-			describeRollback(&out.Body, before, s.resultOf(ctx, r.Change()), r)
+		if err == nil && (out.Entry != 0 || len(out.Changes) > 0) {
+			describeRollback(out, before, s.resultOf(ctx, r.Change()), r)
 		}
 		return out, err
 	})
@@ -40,14 +40,14 @@ func (s *Server) versionRoutes() {
 		Name    string `path:"name"`
 		Version string `query:"version" doc:"ID of the version, or its beginning; by default the newest version that is not rolled back"`
 	},
-	) (*body[api.Written], error) {
+	) (*api.Written, error) {
 		c, err := promotionOf(s.Mesh.View(), in.Name, in.Version)
 		if err != nil {
 			return nil, err
 		}
 		out, err := s.write(ctx, c)
-		if err == nil && (out.Body.Entry != 0 || len(out.Body.Changes) > 0) {
-			describePromotion(&out.Body, s.resultOf(ctx, c), c)
+		if err == nil && (out.Entry != 0 || len(out.Changes) > 0) {
+			describePromotion(out, s.resultOf(ctx, c), c)
 		}
 		return out, err
 	})
@@ -56,25 +56,23 @@ func (s *Server) versionRoutes() {
 		From string `query:"from" doc:"ID of a version, or its beginning; by default the version that nodes boot, or else an earlier one"`
 		To   string `query:"to" doc:"ID of a version, or its beginning; by default the newest version that is not rolled back"`
 	},
-	) (*body[api.VersionDiff], error) {
+	) (api.VersionDiff, error) {
 		// Paths name the files in private directories, and cost the head a read of both versions.
 		withPaths := caller(ctx).Role >= api.RoleAdmin
-		d, err := s.Images.DiffVersions(ctx, in.Name, in.From, in.To, withPaths)
-		return &body[api.VersionDiff]{d}, err
+		return s.Images.DiffVersions(ctx, in.Name, in.From, in.To, withPaths)
 	})
 	on(s, api.RoleReader, "GET", "/v1/osimages/{name}/packages", "List the packages of the versions of an osimage, with the nodes that run them", func(ctx context.Context, in *struct {
 		Name    string `path:"name"`
 		Pattern string `query:"pattern" maxLength:"200" doc:"shell pattern for the whole name of a package; all packages by default"`
 	},
-	) (*body[api.ImagePackages], error) {
-		all, err := s.Images.Packages(ctx, in.Name, in.Pattern)
-		return &body[api.ImagePackages]{all}, err
+	) (api.ImagePackages, error) {
+		return s.Images.Packages(ctx, in.Name, in.Pattern)
 	})
 }
 
 // resultOf returns the state after a command that a request has written, or would write in a dry run.
 func (s *Server) resultOf(ctx context.Context, c inventory.Command) *inventory.Inventory {
-	if dry, _ := ctx.Value(dryRunKey{}).(bool); dry {
+	if isDryRun(ctx) {
 		if _, _, then, _ := s.Mesh.Preview(caller(ctx).Asker(), c); then != nil {
 			return then
 		}

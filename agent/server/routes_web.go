@@ -27,23 +27,22 @@ const (
 
 func (s *Server) webRoutes() {
 	on(s, api.RoleReader, "GET", "/v1/overview/nodes", "Show one page of the filtered and sorted table of nodes", s.nodeTable)
-	on(s, api.RoleReader, "POST", "/v1/web-links", "Create a link to the web page", func(ctx context.Context, _ *none) (*body[api.WebLink], error) {
-		l, err := s.Page.WebLink(caller(ctx))
-		return &body[api.WebLink]{l}, err
+	on(s, api.RoleReader, "POST", "/v1/web-links", "Create a link to the web page", func(ctx context.Context, _ *none) (api.WebLink, error) {
+		return s.Page.WebLink(caller(ctx))
 	})
 	on(s, api.RoleReader, "GET", "/v1/overview", "Show the states of all nodes in a compact form", func(ctx context.Context, in *struct {
 		By string `query:"by" enum:"group,tag,switch" default:"group" doc:"a row for each group, tag or switch"`
 	},
-	) (*body[api.Overview], error) {
+	) (api.Overview, error) {
 		return recently(ctx, s, "overview by "+in.By, func() (api.Overview, error) { return s.overview(ctx, in.By) })
 	})
-	on(s, api.RoleReader, "GET", "/v1/nodes/{name}/overview", "Show the hardware of a node, and its files without contents", func(_ context.Context, in *named) (*body[api.NodeOverview], error) {
+	on(s, api.RoleReader, "GET", "/v1/nodes/{name}/overview", "Show the hardware of a node, and its files without contents", func(_ context.Context, in *named) (api.NodeOverview, error) {
 		inv := s.Mesh.View()
 		n, ok := inv.Node(in.Name)
 		if !ok {
-			return nil, inventory.NotFound("node", in.Name)
+			return api.NodeOverview{}, inventory.NotFound("node", in.Name)
 		}
-		return &body[api.NodeOverview]{nodeOverviewOf(inv, n)}, nil
+		return nodeOverviewOf(inv, n), nil
 	})
 }
 

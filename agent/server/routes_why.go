@@ -15,26 +15,21 @@ func (s *Server) whyRoutes() {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; the whole cluster by default"`
 		Notes bool   `query:"notes" doc:"also return hints about the selected nodes that are not problems"`
 	},
-	) (*body[[]api.Finding], error) {
+	) ([]api.Finding, error) {
 		if in.Names == "" {
 			return recently(ctx, s, fmt.Sprint("why, notes ", in.Notes), func() ([]api.Finding, error) { return s.findingsOf(ctx, nil, in.Notes), nil })
 		}
-		nodes, err := selectNodes(s.Mesh.View(), "", in.Names)
+		names, err := s.selectNames(in.Names)
 		if err != nil {
 			return nil, err
 		}
-		names := make([]string, len(nodes))
-		for i, n := range nodes {
-			names[i] = n.Name
-		}
-		return &body[[]api.Finding]{s.findingsOf(ctx, names, in.Notes)}, nil
+		return s.findingsOf(ctx, names, in.Notes), nil
 	})
-	on(s, api.RoleOperator, "GET", "/v1/doctor", "Check the networks of the heads with test packets", func(ctx context.Context, _ *none) (*body[api.Checkup], error) {
-		return &body[api.Checkup]{s.Doctor.CheckNetworks(ctx)}, nil
+	on(s, api.RoleOperator, "GET", "/v1/doctor", "Check the networks of the heads with test packets", func(ctx context.Context, _ *none) (api.Checkup, error) {
+		return s.Doctor.CheckNetworks(ctx), nil
 	})
-	on(s, api.RoleHead, "GET", api.PathNetworkTests, "Test the networks of the answering head", func(ctx context.Context, _ *none) (*body[json.RawMessage], error) {
-		r, err := s.Doctor.TestNetworks(ctx)
-		return &body[json.RawMessage]{r}, err
+	on(s, api.RoleHead, "GET", api.PathNetworkTests, "Test the networks of the answering head", func(ctx context.Context, _ *none) (json.RawMessage, error) {
+		return s.Doctor.TestNetworks(ctx)
 	})
 }
 

@@ -15,11 +15,11 @@ import (
 func (s *Server) UnjoinedHandler() http.Handler {
 	s.newAPI()
 	s.lifecycleRoutes()
-	on(s, api.RoleReader, "GET", "/v1/head", "Show the state of the answering head", func(context.Context, *none) (*body[api.HeadStatus], error) {
-		return &body[api.HeadStatus]{api.HeadStatus{
+	on(s, api.RoleReader, "GET", "/v1/head", "Show the state of the answering head", func(context.Context, *none) (api.HeadStatus, error) {
+		return api.HeadStatus{
 			Name: s.Config.Name, Version: s.Config.Version, Format: inventory.FormatVersion,
 			Warnings: []string{}, Progress: map[string]state.Progress{}, Booting: []string{}, Voters: []string{},
-		}}, nil
+		}, nil
 	})
 	own := s.handler()
 	// The description lists the routes of a member, whose registration is expensive.
@@ -38,19 +38,17 @@ func (s *Server) UnjoinedHandler() http.Handler {
 
 // lifecycleRoutes registers the operations that make the local head a member.
 func (s *Server) lifecycleRoutes() {
-	on(s, api.RoleLocal, "POST", "/v1/cluster", "Create a cluster with this head as the first member", func(ctx context.Context, in *clusterInput) (*body[api.InitReply], error) {
+	on(s, api.RoleLocal, "POST", "/v1/cluster", "Create a cluster with this head as the first member", func(ctx context.Context, in *clusterInput) (api.InitReply, error) {
 		p, err := readPatch[inventory.ClusterSettings]("cluster", "general", in.RawBody)
 		if err != nil {
-			return nil, err
+			return api.InitReply{}, err
 		}
-		r, err := s.Lifecycle.Init(ctx, p)
-		return &body[api.InitReply]{r}, err
+		return s.Lifecycle.Init(ctx, p)
 	})
-	on(s, api.RoleLocal, "POST", "/v1/join", "Add this head to a cluster", func(ctx context.Context, in *body[api.JoinRequest]) (*none, error) {
+	register(s, api.RoleLocal, "POST", "/v1/join", "Add this head to a cluster", func(ctx context.Context, in *body[api.JoinRequest]) (*none, error) {
 		return nil, s.Lifecycle.Join(ctx, in.Body)
 	})
-	on(s, api.RoleLocal, "POST", api.PathRestore, "Restore a cluster from a backup on this head", func(ctx context.Context, in *struct{ RawBody []byte }) (*body[api.RestoreReply], error) {
-		r, err := s.Lifecycle.Restore(ctx, in.RawBody)
-		return &body[api.RestoreReply]{r}, err
+	on(s, api.RoleLocal, "POST", api.PathRestore, "Restore a cluster from a backup on this head", func(ctx context.Context, in *struct{ RawBody []byte }) (api.RestoreReply, error) {
+		return s.Lifecycle.Restore(ctx, in.RawBody)
 	})
 }

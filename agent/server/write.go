@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"slices"
@@ -22,7 +21,7 @@ func changesOf(ctx context.Context, before, after *inventory.Inventory, changes 
 		if !secrets {
 			was, is = inventory.MaskChange(was, is)
 		}
-		change := api.Change{Object: c.Object, Name: c.Name, Before: encoded(was), After: encoded(is)}
+		change := api.Change{Object: c.Object, Name: c.Name, Before: was, After: is}
 		var old struct {
 			Name string `json:"name"`
 		}
@@ -33,19 +32,6 @@ func changesOf(ctx context.Context, before, after *inventory.Inventory, changes 
 	}
 	return list
 }
-
-// encoded returns the JSON of an object, which needs a third of the memory of the object. After an error, encoded returns the
-// object, and the encoder of the answer reports the error.
-func encoded(o any) any {
-	if m, ok := o.(json.Marshaler); ok {
-		if b, err := m.MarshalJSON(); err == nil {
-			return json.RawMessage(bytes.Clone(b)) // without spare capacity
-		}
-	}
-	return o
-}
-
-type dryRunKey struct{}
 
 // preview returns an error if a check refuses a command. For a dry run, preview also returns the result and the expected
 // changes. Otherwise the leader decides about all other errors, because the local state may be old.
@@ -68,7 +54,7 @@ func (s *Server) preview(ctx context.Context, c inventory.Command, dry bool) (r 
 		return r, out, err
 	}
 	if dry {
-		mesh.Describe(&out, inventory.IntentOf(c), changes, then)
+		mesh.Describe(&out, c, changes, then)
 		out.Changes = changesOf(ctx, now, then, changes, false)
 		out.Notice = strings.Join(append(checks.LostKeys(changes, then), faults...), "\n") // for confirmations, and for clients that print no warnings of a dry run
 	} else if len(changes) > 0 {
@@ -89,23 +75,21 @@ func announce(w *api.Written, effects []string, dry bool) {
 	}
 }
 
-// commit applies a command that passes the checks. Propose is the last use of the command, so the memory of a large
-// document is free while the state machine applies its own copy.
+// commit applies a command that passes the checks.
 func (s *Server) commit(ctx context.Context, c inventory.Command) (inventory.Result, api.Written, error) {
 	r, previewed, err := s.preview(ctx, c, false)
 	if err != nil {
 		return r, previewed, err
 	}
-	intent := inventory.IntentOf(c)
 	r, err = s.Mesh.Propose(ctx, caller(ctx).Asker(), c)
-	out := mesh.WrittenOf(s.Mesh.View(), intent, r)
+	out := mesh.WrittenOf(s.Mesh.View(), c, r)
 	out.Warnings = append(out.Warnings, previewed.Warnings...)
 	out.Sync = previewed.Sync
 	return r, out, err
 }
 
 // write applies a command, or returns the expected changes if the request is a dry run.
-func (s *Server) write(ctx context.Context, c inventory.Command) (*body[api.Written], error) {
+func (s *Server) write(ctx context.Context, c inventory.Command) (*api.Written, error) {
 	c, err := s.Prepare(ctx, c)
 	if err != nil {
 		return nil, err
@@ -114,14 +98,13 @@ func (s *Server) write(ctx context.Context, c inventory.Command) (*body[api.Writ
 	if err != nil {
 		return nil, err
 	}
-	dry, _ := ctx.Value(dryRunKey{}).(bool)
 	var added []string
 	if apply, ok := c.(inventory.Apply); ok && apply.Mode == inventory.ModeAdd {
 		added = apply.Document.Names("node")
 	}
 	var r inventory.Result
 	var out api.Written
-	if dry {
+	if isDryRun(ctx) {
 		r, out, err = s.preview(ctx, c, true)
 	} else {
 		r, out, err = s.commit(ctx, c)
@@ -139,11 +122,11 @@ func (s *Server) write(ctx context.Context, c inventory.Command) (*body[api.Writ
 	if out.Entry != 0 || len(out.Changes) > 0 {
 		out.Notice = strings.TrimSpace(strings.Join(append(notices, out.Notice), "\n"))
 	}
-	return &body[api.Written]{out}, err
+	return &out, err
 }
 
 // apply makes the same change to all named objects.
-func apply[T any](ctx context.Context, s *Server, names []string, p inventory.Patch[T], in EditQuery, mode inventory.Mode) (*body[api.Written], error) {
+func apply[T any](ctx context.Context, s *Server, names []string, p inventory.Patch[T], in EditQuery, mode inventory.Mode) (*api.Written, error) {
 	d, err := inventory.Edit(names, p, in.Increment)
 	if err == nil {
 		err = d.ValidateIn(s.Mesh.View()) // an invalid request needs no entry in the Raft log
