@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/pki"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
@@ -214,6 +215,24 @@ func TestRemovedHeadLeavesAfterARotation(t *testing.T) {
 	noError(t, err)
 	gone.JoinAt(t, rest[1])
 	voters(t, heads, names(heads)...)
+}
+
+// TestRotateDuringASlowElection: like every change, a rotation waits for a leader for eight seconds, which is longer than a read does.
+func TestRotateDuringASlowElection(t *testing.T) {
+	t.Parallel()
+	slow := func(c *config.Config) { c.Timing.Heartbeat, c.Timing.Election = 2*time.Second, 2*time.Second }
+	leader := agenttest.Mesh(t, 1)[0]
+	heads := []*agenttest.Head{leader, agenttest.Start(t, "h2", slow), agenttest.Start(t, "h3", slow)}
+	for _, h := range heads[1:] {
+		h.JoinAt(t, leader)
+	}
+	voters(t, heads, names(heads)...)
+	leader, others := leaderOf(t, heads)
+	leader.Kill(t)
+	start := time.Now()
+	if _, err := others[0].Client.Rotate(t.Context()); err != nil && time.Since(start) < 8*time.Second {
+		t.Errorf("the rotation has failed after %s: %v", time.Since(start), err)
+	}
 }
 
 // TestRotateGoesOn: after an interruption without a majority, the next leader continues a rotation.

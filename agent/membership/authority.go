@@ -214,7 +214,7 @@ func (a *Authority) IssueCredential(ctx context.Context, by inventory.Asker, nam
 // the rotation: see inventory.Trust.
 func (a *Authority) Rotate(ctx context.Context, by inventory.Asker) (api.Rotation, error) {
 	m := a.mesh
-	if m.Fresh(ctx) != nil { // an old state may have old keys
+	if m.FreshForChange(ctx) != nil { // an old state may have old keys
 		return api.Rotation{}, inventory.Errorf(inventory.KindUnavailable, "cluster", "general", "no change can be made now: %s", m.WhyNoChange())
 	}
 	c, ok := m.View().Cluster()

@@ -71,6 +71,20 @@ func (r *Replica) Fresh(ctx context.Context) error {
 	}
 }
 
+// FreshForChange is Fresh for a change that depends on the newest state. A read soon answers from the last inventory, but a change
+// has no such way out, so it waits for a slow election like every other change.
+func (r *Replica) FreshForChange(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	for {
+		err := r.Fresh(ctx)
+		isHopeless := errors.Is(err, errDisk) || r.monitor.Excluded() != nil || r.members.NoLeaderPossible()
+		if err == nil || isHopeless || !Sleep(ctx, 100*time.Millisecond) {
+			return err
+		}
+	}
+}
+
 // CatchUp makes a short attempt to apply every change from before the call.
 func (r *Replica) CatchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)

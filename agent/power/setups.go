@@ -83,7 +83,7 @@ func (p *Controller) setUpOne(ctx context.Context, name string, r api.PowerReque
 
 // checkSetUp returns an error before any login if the heads cannot store the steps of a setup.
 func (p *Controller) checkSetUp(ctx context.Context) error {
-	if err := p.mesh.Fresh(ctx); err != nil {
+	if err := p.mesh.FreshForChange(ctx); err != nil {
 		return inventory.Errorf(inventory.KindUnavailable, "", "", "the setup of BMCs needs a majority of the heads, which stores the passwords: %v", err)
 	}
 	_, err := inventory.Envelope{Version: p.mesh.View().Format(), Command: inventory.RecordBMCSetup{}}.Encode()
