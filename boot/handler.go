@@ -284,7 +284,7 @@ func unauthorized(w http.ResponseWriter, err error) {
 
 func (h *Handler) torrent(w http.ResponseWriter, r *http.Request) {
 	sha, ok := strings.CutSuffix(r.PathValue("file"), ".torrent")
-	if !ok || !isSHA256(sha) {
+	if !ok || !inventory.IsSHA256(sha) {
 		refuse(w, http.StatusNotFound, "no such torrent: a torrent is /torrents/SHA256.torrent")
 		return
 	}

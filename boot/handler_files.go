@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -16,10 +15,6 @@ import (
 	"github.com/clustervision/luna/internal/sendfile"
 	"github.com/clustervision/luna/inventory"
 )
-
-var sha256RE = regexp.MustCompile(`^[0-9a-f]{64}$`)
-
-func isSHA256(s string) bool { return sha256RE.MatchString(s) }
 
 // IsFirmwareFile reports whether the path of a URL leads to a loader, a kernel, an initrd or a file of a netboot entry.
 func IsFirmwareFile(path string) bool {
@@ -108,7 +103,7 @@ func (h *Handler) bootFile(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *Handler) artifact(w http.ResponseWriter, r *http.Request) {
-	if !isSHA256(r.PathValue("sha256")) {
+	if !inventory.IsSHA256(r.PathValue("sha256")) {
 		refuse(w, http.StatusNotFound, "an artifact is /artifacts/SHA256, in lower case hex")
 		return
 	}

@@ -1,6 +1,10 @@
 package boot
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/clustervision/luna/inventory"
+)
 
 // serveParts answers another head with the list of the parts of an artifact. Nodes get no list, because the head must read the
 // whole artifact for it.
@@ -14,7 +18,7 @@ func serveParts(h *Handler, w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	sum := r.PathValue("sha256")
-	if _, ok := h.Files.Path(sum); !ok || !isSHA256(sum) || h.Parts == nil {
+	if _, ok := h.Files.Path(sum); !ok || !inventory.IsSHA256(sum) || h.Parts == nil {
 		refuse(w, http.StatusNotFound, "this head does not hold that file (yet): ask another head")
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
@@ -103,11 +104,11 @@ func says(pattern string, phrases ...string) func(*node) *match {
 	for _, phrase := range phrases {
 		pattern += "|" + regexp.QuoteMeta(phrase)
 	}
-	re := regexp.MustCompile(pattern)
+	re := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) }) // not at the start of each command
 	return func(n *node) *match {
 		if n.status.Failed {
 			output := lines(n.status.Message, outputLines)
-			if m := named(re, strings.Join(output, "\n")); m != nil {
+			if m := named(re(), strings.Join(output, "\n")); m != nil {
 				m.output = output
 				return n.withGroup(m)
 			}
@@ -118,7 +119,7 @@ func says(pattern string, phrases ...string) func(*node) *match {
 			if n.isLocal && strings.Contains(c, inventory.MessageLocalBoot) { // iPXE prints this line before the disk boots
 				break
 			}
-			if m := named(re, c); m != nil {
+			if m := named(re(), c); m != nil {
 				m.output = []string{"console: " + strings.TrimSpace(c)}
 				return n.withGroup(m)
 			}

@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"iter"
-	"regexp"
 	"slices"
 	"time"
 )
@@ -31,8 +30,6 @@ const (
 	MaxCredentialLife = 3 * CredentialLife
 )
 
-var keyRE = regexp.MustCompile(`^[0-9a-f]{64}$`)
-
 // Check returns an error if a credential cannot have the name, the role or the lifetime.
 func (c *Credential) Check() error {
 	switch life := c.Expires.Sub(c.Created); {
@@ -45,7 +42,7 @@ func (c *Credential) Check() error {
 }
 
 func (c *Credential) check() error {
-	if !keyRE.MatchString(c.Key) {
+	if !IsSHA256(c.Key) {
 		return invalid(tCredential, c.Name, "the key of the credential is malformed")
 	}
 	return c.Check()

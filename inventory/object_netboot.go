@@ -89,7 +89,6 @@ const pathPart = `\.?\w[\w.+~-]*`
 
 var (
 	netbootFileRE = regexp.MustCompile(`^` + pathPart + `(/` + pathPart + `)*$`)
-	sha256RE      = regexp.MustCompile(`^[0-9a-f]{64}$`)
 	// netbootVariables hides the variables that the options of an entry may contain.
 	netbootVariables = strings.NewReplacer("${luna-files}", "x", "${luna-node}", "x", "${netX/mac}", "x", "${netX/mac:hexhyp}", "x")
 )
@@ -106,7 +105,7 @@ func (f NetbootFile) CheckName() error {
 func (s NetbootSettings) check(name string, p Patch[NetbootSettings]) error {
 	added := strings.Join(append(p.words("initrd"), p.words("files")...), ",")
 	for _, f := range append(s.AllFiles(), NetbootFiles(added)...) {
-		if !sha256RE.MatchString(f.SHA256) {
+		if !IsSHA256(f.SHA256) {
 			return invalid(tNetboot, name, "'%s' is not an uploaded file, which is written NAME%sHASH: `luna netboot add` and `luna netboot set` upload files", shorten(f.Name), hashMark)
 		}
 		if err := f.CheckName(); err != nil {

@@ -94,7 +94,7 @@ type AcceptCertificates struct {
 
 func (c AcceptCertificates) Validate() error {
 	for _, node := range slices.Sorted(maps.Keys(c.Certificates)) {
-		if !fingerprint.MatchString(c.Certificates[node]) {
+		if !IsSHA256(c.Certificates[node]) {
 			return invalid("node", node, "the fingerprint of a certificate has 64 hexadecimal digits in lower case (SHA-256), but got %q", c.Certificates[node])
 		}
 	}
@@ -106,7 +106,4 @@ func (c AcceptCertificates) Validate() error {
 	return nil
 }
 
-var (
-	fingerprint    = regexp.MustCompile(`^[0-9a-f]{64}$`)
-	keyFingerprint = regexp.MustCompile(`^SHA256:[0-9A-Za-z+/]{43}$`)
-)
+var keyFingerprint = regexp.MustCompile(`^SHA256:[0-9A-Za-z+/]{43}$`)

@@ -94,3 +94,8 @@ func CheckTag(node, tag string) error {
 	}
 	return nil
 }
+
+// IsSHA256 reports whether a text is a SHA-256 hash in lower case.
+func IsSHA256(text string) bool {
+	return len(text) == 64 && strings.Trim(text, "0123456789abcdef") == ""
+}

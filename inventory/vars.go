@@ -17,8 +17,10 @@ const (
 	maxVarValue = 4096 // bytes
 )
 
-// varRE matches the names that a template can write as .Vars.NAME.
-var varRE = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]{0,62}$`)
+var varRE = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+
+// IsVariable reports whether a template can write a name as .Vars.NAME.
+func IsVariable(name string) bool { return len(name) <= 63 && varRE.MatchString(name) }
 
 // MarshalJSON writes no variables as an empty object.
 func (v Vars) MarshalJSON() ([]byte, error) {
@@ -59,7 +61,7 @@ func (v Vars) check(object, name string) error {
 	}
 	for _, key := range slices.Sorted(maps.Keys(v)) {
 		switch {
-		case !varRE.MatchString(key):
+		case !IsVariable(key):
 			return invalid(object, name, "'%s' cannot name a variable: use letters, digits and '_', at most 63, and do not begin with a digit", shorten(key))
 		case len(v[key]) > maxVarValue:
 			return invalid(object, name, "the variable %s is %d bytes long: at most %d are possible", key, len(v[key]), maxVarValue)

@@ -16,25 +16,27 @@ import (
 // shownLines limits the output of a check.
 const shownLines = 8
 
-// Patterns for the lines of the console.
-var (
+// Regular expressions for the lines of the console.
+const (
 	// fatal ends a boot.
-	fatal = regexp.MustCompile(`Kernel panic - not syncing|(You are in|Entering) (emergency|rescue) mode|Started (emergency|rescue)\.service|Freezing execution|` +
-		released.CannotBoot + `|System halted|bad shim (lock )?signature|Verification failed: \(0x|No bootable (device|option)|UEFI Interactive Shell|Minimal BASH-like line editing`)
-	startEnded = regexp.MustCompile(`systemd\[1\]: Startup finished in`)
+	fatal = `Kernel panic - not syncing|(You are in|Entering) (emergency|rescue) mode|Started (emergency|rescue)\.service|Freezing execution|` +
+		released.CannotBoot + `|System halted|bad shim (lock )?signature|Verification failed: \(0x|No bootable (device|option)|UEFI Interactive Shell|Minimal BASH-like line editing`
+	startEnded = `systemd\[1\]: Startup finished in`
 	// decisive lines can explain a missing login. The rules for scripts would mistake other errors of services for the cause.
-	decisive = regexp.MustCompile(fatal.String() + `|(init|systemd|sshd)\S*: error while loading|sshd_config|Failed to mount|Timed out waiting for device|Out of memory: Killed`)
+	decisive = fatal + `|(init|systemd|sshd)\S*: error while loading|sshd_config|Failed to mount|Timed out waiting for device|Out of memory: Killed`
 	// aboutLogin has the errors of the programs that a login needs.
-	aboutLogin = regexp.MustCompile(`\b(sshd[\w-]*|mount|ifup)\[\d+\]: |Failed to start|Failed at step|Configuring with /|ordering cycle`)
-	// timestamp begins the lines of the kernel and the journal.
-	timestamp = regexp.MustCompile(`^.*?\[ *\d+\.\d+\] `)
+	aboutLogin = `\b(sshd[\w-]*|mount|ifup)\[\d+\]: |Failed to start|Failed at step|Configuring with /|ordering cycle`
 )
 
-// matching returns the different lines that match, without their timestamps.
-func matching(lines []string, patterns ...*regexp.Regexp) (found []string) {
+// timestamp begins the lines of the kernel and the journal.
+var timestamp = regexp.MustCompile(`^.*?\[ *\d+\.\d+\] `)
+
+// matching returns the different lines that match a regular expression, without their timestamps.
+func matching(lines []string, pattern string) (found []string) {
+	wanted := regexp.MustCompile(pattern)
 	seen := map[string]bool{}
 	for _, line := range lines {
-		if !slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(line) }) {
+		if !wanted.MatchString(line) {
 			continue
 		}
 		line = timestamp.ReplaceAllString(line, "")
@@ -86,7 +88,7 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 	c := failed(name, reason)
 	c.Output = lastLines(r.lines)
 	if reason == restarted { // the rules would explain the new boot, which has just begun
-		c.Output = lastLines(matching(r.lines, timestamp))
+		c.Output = lastLines(matching(r.lines, timestamp.String()))
 		return c
 	}
 	s := r.status()
@@ -97,7 +99,7 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 		Console: map[string][]string{r.Node: matching(r.lines, decisive)},
 	}
 	facts.Events, _ = r.head.Events(ctx, api.EventQuery{}) // after an error, fewer rules apply
-	if lines := matching(r.lines, decisive, aboutLogin); s.FinishedBoots > 0 && lines != nil {
+	if lines := matching(r.lines, decisive+"|"+aboutLogin); s.FinishedBoots > 0 && lines != nil {
 		c.Output = lastLines(lines)
 	}
 	if s.Failed {

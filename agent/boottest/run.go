@@ -211,7 +211,7 @@ func messagesOf(p problem.Problem, console []string) []string {
 	if program == "" {
 		return nil
 	}
-	messages := matching(console, regexp.MustCompile(`(^|[ /])`+regexp.QuoteMeta(program)+`: `))
+	messages := matching(console, `(^|[ /])`+regexp.QuoteMeta(program)+`: `)
 	return lastLines(slices.DeleteFunc(messages, func(line string) bool { return strings.Contains(line, p.Text) }))
 }
 

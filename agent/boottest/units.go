@@ -12,26 +12,28 @@ import (
 	"github.com/clustervision/luna/internal/shellword"
 )
 
-var (
+// Regular expressions for units and their messages.
+const (
 	// isBroken matches the faults that only a program can see in its own settings, modules or scripts. Such a message withdraws the
 	// excuse of a unit. All faults that a fact can show are in faults.go.
-	isBroken = regexp.MustCompile(`(?i)syntax error|pars(e|ing) error|unrecognized key|bad configuration|unknown directive|incorrect mount option|` +
-		`error while loading shared|in @INC|ModuleNotFoundError|Key was rejected|Exec format error|Failed to find module|Module \S+ not found`)
+	isBroken = `(?i)syntax error|pars(e|ing) error|unrecognized key|bad configuration|unknown directive|incorrect mount option|` +
+		`error while loading shared|in @INC|ModuleNotFoundError|Key was rejected|Exec format error|Failed to find module|Module \S+ not found`
 	// lacksSite matches the errors of a program that misses a server or a device.
-	lacksSite = regexp.MustCompile(`(?i)no route to host|(network|host) is unreachable|connection refused|(connection|request) timed out|name or service not known|failure in name resolution|` +
+	lacksSite = `(?i)no route to host|(network|host) is unreachable|connection refused|(connection|request) timed out|name or service not known|failure in name resolution|` +
 		`(could not|couldn't|cannot|can't|unable to|failed to) (resolve|connect|contact|reach)|no such device|no devices? (were )?found|cannot find device|` +
-		`/(dev|sys)/\S+ (no such file|does not exist|directory nonexistent)|communicate with the NVIDIA driver|/(CPUAFFINITY|NUMA_POLICY)`)
+		`/(dev|sys)/\S+ (no such file|does not exist|directory nonexistent)|communicate with the NVIDIA driver|/(CPUAFFINITY|NUMA_POLICY)`
 	// forSite matches the usual services for the servers and the hardware of a cluster, whose errors have no common text.
-	forSite = regexp.MustCompile(`^(slurm|pbs|lsf|sssd|nslcd|ypbind|winbind|rpc-|nfs|autofs|lnet|lustre|beegfs|gpfs|mmautoload|ceph|iscsi|chrony-wait|ntp|systemd-time-wait|` +
-		`nvidia|nv_|dcgm|amdgpu|rocm|openibd|opensm|ibacm|rdma|mlnx|mst\.|opa|(open)?ipmi|smart(d|mon)|mcelog|rasdaemon|edac|lm.sensors|cpupower|kdump|watchdog)`)
+	forSite = `^(slurm|pbs|lsf|sssd|nslcd|ypbind|winbind|rpc-|nfs|autofs|lnet|lustre|beegfs|gpfs|mmautoload|ceph|iscsi|chrony-wait|ntp|systemd-time-wait|` +
+		`nvidia|nv_|dcgm|amdgpu|rocm|openibd|opensm|ibacm|rdma|mlnx|mst\.|opa|(open)?ipmi|smart(d|mon)|mcelog|rasdaemon|edac|lm.sensors|cpupower|kdump|watchdog)`
 	// ofSystemd matches the lines that systemd writes for each unit.
-	ofSystemd = regexp.MustCompile(`^(Start(ing|ed)|Stopp(ing|ed)|Mounting|Failed to (start|mount)) |: (Failed with result|Scheduled restart|Start request repeated|Consumed )`)
+	ofSystemd = `^(Start(ing|ed)|Stopp(ing|ed)|Mounting|Failed to (start|mount)) |: (Failed with result|Scheduled restart|Start request repeated|Consumed )`
 
-	brokenCycle = regexp.MustCompile(`deleted to break ordering cycle`)
+	brokenCycle = `deleted to break ordering cycle`
 	// ignored matches the faults after which systemd continues without a failed unit.
-	ignored     = regexp.MustCompile(`Timed out waiting for device|/etc/systemd/\S+ Unknown (key|lvalue)`)
-	unitFailure = regexp.MustCompile(`systemd\[1\]: (\S+): Failed with result`)
+	ignored = `Timed out waiting for device|/etc/systemd/\S+ Unknown (key|lvalue)`
 )
+
+var unitFailure = regexp.MustCompile(`systemd\[1\]: (\S+): Failed with result`)
 
 // unitChecks returns a check for each unit with a problem.
 func unitChecks(f facts, console, allowed []string) (checks []api.TestCheck) {
@@ -85,7 +87,7 @@ func failedUnits(console []string) (names []string) {
 // aboutUnit returns the errors in the file of a unit, and before the start of its program. The journal of the unit can lack both.
 func aboutUnit(console []string, name string) (lines []string) {
 	about := regexp.MustCompile(`\S*/` + regexp.QuoteMeta(name) + `\S*:\d+: .*| ` + regexp.QuoteMeta(name) + `: (Failed (at step|to)|.*Refusing).*`)
-	for _, line := range matching(console, about) {
+	for _, line := range matching(console, about.String()) {
 		lines = append(lines, strings.TrimSpace(about.FindString(line)))
 	}
 	return lines
@@ -177,9 +179,9 @@ func (u unit) problem(started bool) string {
 }
 
 func (u unit) judge(problem string, allowed []string) api.TestCheck {
-	own := slices.DeleteFunc(slices.Clone(u.journal), ofSystemd.MatchString)
+	own := slices.DeleteFunc(slices.Clone(u.journal), regexp.MustCompile(ofSystemd).MatchString)
 	c := warning("unit "+u.name, problem)
-	c.Output = lastLines(matching(own, regexp.MustCompile("")))
+	c.Output = lastLines(matching(own, ""))
 	broken := slices.Concat(u.faults, matching(own, isBroken))
 	switch {
 	case isAllowed(u.name, allowed):
@@ -202,7 +204,7 @@ func allowRemedy(name string) []api.Remedy {
 // Many local services start after the network, too. So this order counts only for a
 // mount, for a unit that waits, and for a program without messages.
 func (u unit) mayNeedSite(messages []string) bool {
-	if forSite.MatchString(u.name) || matching(messages, lacksSite) != nil {
+	if regexp.MustCompile(forSite).MatchString(u.name) || matching(messages, lacksSite) != nil {
 		return true
 	}
 	isSilent := !slices.ContainsFunc(messages, func(line string) bool { return !strings.HasPrefix(line, u.name+": ") })

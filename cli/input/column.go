@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -45,35 +46,38 @@ const (
 	passwordWords = `password|passwd|passwort|pass|pwd|pw`
 )
 
-// usualTitles are the titles in the sheets of vendors, in lower case, without blanks and punctuation.
-var usualTitles = []struct {
+type usualTitle struct {
 	pattern *regexp.Regexp
 	key     string
 	rank    rank
-}{
-	{regexp.MustCompile(`^(host|node|server|computer|machine)?names?$`), "name", certain},
-	{regexp.MustCompile(`^(host|node|server|systemname|devicename|fqdn)s?$`), "name", likely},
-	{regexp.MustCompile(`^((` + bmcWords + `)[0-9]*)+(lan|nic|port)?1?mac(address|id)?$|^mac(address)?(` + bmcWords + `)+$`), "bmc_mac", certain},
-	{regexp.MustCompile(`^((` + bmcWords + `)[0-9]*)+(ip|ipv4)?(address)?$|^ip(address)?(` + bmcWords + `)+$`), inventory.BMC, certain},
-	{regexp.MustCompile(`^(` + bootWords + `)?(mac(address|id)?|hwaddress|hardwareaddress)(` + bootWords + `)?$`), "mac", certain},
-	{regexp.MustCompile(`^` + cardWords + `mac(address|id)?[0-9]*$|^mac(address)?` + cardWords + `$`), "mac", likely},
-	{regexp.MustCompile(`^(` + bootWords + `)?(ip|ipv4)(address)?$|^bootif$`), inventory.BootIF, certain},
-	{regexp.MustCompile(`^` + cardWords + `(ip|ipv4)(address)?$`), inventory.BootIF, likely},
-	{regexp.MustCompile(`^` + loginOf + `(` + userWords + `)$`), userKey, certain},
-	{regexp.MustCompile(`^` + loginOf + `(` + passwordWords + `)$`), passwordKey, certain},
-	{regexp.MustCompile(`^rack(name|id|no|number)?$`), rackColumn, certain},
-	{regexp.MustCompile(`^switchname$`), "switch", certain},
-	{regexp.MustCompile(`^switchport$`), "port", certain},
-	{regexp.MustCompile(`^nodegroup$|^groupname$`), "group", certain},
 }
 
+// usualTitles returns the titles in the sheets of vendors, in lower case, without blanks and punctuation.
+var usualTitles = sync.OnceValue(func() []usualTitle {
+	return []usualTitle{
+		{regexp.MustCompile(`^(host|node|server|computer|machine)?names?$`), "name", certain},
+		{regexp.MustCompile(`^(host|node|server|systemname|devicename|fqdn)s?$`), "name", likely},
+		{regexp.MustCompile(`^((` + bmcWords + `)[0-9]*)+(lan|nic|port)?1?mac(address|id)?$|^mac(address)?(` + bmcWords + `)+$`), "bmc_mac", certain},
+		{regexp.MustCompile(`^((` + bmcWords + `)[0-9]*)+(ip|ipv4)?(address)?$|^ip(address)?(` + bmcWords + `)+$`), inventory.BMC, certain},
+		{regexp.MustCompile(`^(` + bootWords + `)?(mac(address|id)?|hwaddress|hardwareaddress)(` + bootWords + `)?$`), "mac", certain},
+		{regexp.MustCompile(`^` + cardWords + `mac(address|id)?[0-9]*$|^mac(address)?` + cardWords + `$`), "mac", likely},
+		{regexp.MustCompile(`^(` + bootWords + `)?(ip|ipv4)(address)?$|^bootif$`), inventory.BootIF, certain},
+		{regexp.MustCompile(`^` + cardWords + `(ip|ipv4)(address)?$`), inventory.BootIF, likely},
+		{regexp.MustCompile(`^` + loginOf + `(` + userWords + `)$`), userKey, certain},
+		{regexp.MustCompile(`^` + loginOf + `(` + passwordWords + `)$`), passwordKey, certain},
+		{regexp.MustCompile(`^rack(name|id|no|number)?$`), rackColumn, certain},
+		{regexp.MustCompile(`^switchname$`), "switch", certain},
+		{regexp.MustCompile(`^switchport$`), "port", certain},
+		{regexp.MustCompile(`^nodegroup$|^groupname$`), "group", certain},
+	}
+})
+
 var (
-	punctuation   = regexp.MustCompile(`[^\pL\pN]+`)
-	addressWord   = regexp.MustCompile(`add?r(ess(es|e|en)?)?`)
-	digits        = regexp.MustCompile(`[0-9]+`)
-	macWord       = regexp.MustCompile(`(?i)(^|[^a-z])mac($|[^a-z])`)
-	bmcWord       = regexp.MustCompile(`(?i)(^|[^a-z])(` + bmcWords + `)($|[^a-z])`)
-	variableTitle = regexp.MustCompile(`^vars\.[A-Za-z_][A-Za-z0-9_]{0,62}$`)
+	punctuation = regexp.MustCompile(`[^\pL\pN]+`)
+	addressWord = regexp.MustCompile(`add?r(ess(es|e|en)?)?`)
+	digits      = regexp.MustCompile(`[0-9]+`)
+	macWord     = regexp.MustCompile(`(?i)(^|[^a-z])mac($|[^a-z])`)
+	bmcWord     = regexp.MustCompile(`(?i)(^|[^a-z])(` + bmcWords + `)($|[^a-z])`)
 	// The two parts of a title in a header of two rows.
 	addressTitle = regexp.MustCompile(`^(mac|ip|ipv4)(address)?$`)
 	loginTitle   = regexp.MustCompile(`^(default)?(` + userWords + `|` + passwordWords + `)$`)
@@ -115,7 +119,7 @@ func (o *TableOptions) meaning(title string) column {
 	if plain == "" {
 		return c
 	}
-	if variableTitle.MatchString(title) {
+	if name, ok := strings.CutPrefix(title, "vars."); ok && inventory.IsVariable(name) {
 		c.key = title
 		return c
 	}
@@ -133,7 +137,7 @@ func (o *TableOptions) meaning(title string) column {
 			return c
 		}
 	}
-	for _, usual := range usualTitles {
+	for _, usual := range usualTitles() {
 		if usual.pattern.MatchString(plain) {
 			c.key, c.rank, c.series = usual.key, usual.rank, digits.ReplaceAllString(plain, "#")
 			c.number, _ = strconv.Atoi(strings.Join(digits.FindAllString(plain, -1), "")) // 0 without a number

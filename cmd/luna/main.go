@@ -14,6 +14,7 @@ import (
 
 	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/cli"
+	_ "github.com/clustervision/luna/cmd/luna/firstgc" // for a quick start
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/image/sandbox"
 	"github.com/clustervision/luna/internal/buildversion"

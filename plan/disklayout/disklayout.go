@@ -232,10 +232,12 @@ func parseSize(text string) (int64, error) {
 	return int64(size), nil
 }
 
-var mountRE = regexp.MustCompile(`^/[\w./@+-]{0,200}$`)
+var pathRE = regexp.MustCompile(`^/[\w./@+-]*$`)
+
+func isPath(text string) bool { return len(text) <= len("/")+200 && pathRE.MatchString(text) }
 
 func parseMount(text string) (string, error) {
-	if !mountRE.MatchString(text) {
+	if !isPath(text) {
 		return "", errors.New("write an absolute path with letters, digits and the characters . _ - + @")
 	}
 	text = path.Clean(text)
@@ -284,4 +286,4 @@ func like(pattern, what string) func(string) (string, error) {
 }
 
 // IsMount reports whether a text is a mount point in the form that Parse returns.
-func IsMount(text string) bool { return mountRE.MatchString(text) && path.Clean(text) == text }
+func IsMount(text string) bool { return isPath(text) && path.Clean(text) == text }
