@@ -187,5 +187,5 @@ func (c *NodeCounts) Counter(nodeState string) *int {
 
 // IsProblem reports whether a node in a state needs attention.
 func IsProblem(nodeState string) bool {
-	return nodeState == state.Failed || nodeState == state.Looping || nodeState == state.Stalled || nodeState == state.Down
+	return slices.Contains([]string{state.Failed, state.Looping, state.Stalled, state.Down}, nodeState)
 }

@@ -115,7 +115,8 @@ func (l *Auditor) Record(r *http.Request, isDry bool, c api.Caller, a *Action, w
 	refusal := cmp.Or(a.failure, w.refusal())
 	refused := refusal != nil && refusal.Kind == inventory.KindDenied
 	changes := r.Method != http.MethodGet && !isDry
-	if !refused && (c.Role == api.RoleHead || !changes && !a.secrets) {
+	isRoutine := c.Role == api.RoleHead || !changes && !a.secrets
+	if isRoutine && !refused {
 		return
 	}
 	out := line{

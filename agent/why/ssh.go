@@ -44,7 +44,9 @@ func sshTargets(f diagnosis.Facts, isNeighbour func(netip.Addr) bool) (targets [
 	var states []state.NodeState
 	for _, s := range f.States {
 		up := f.Now.Sub(s.Since)
-		if s.State == state.Up && s.Stage != "" && up >= sshDelay && (selected[s.Name] || f.Selected == nil && up < eventsAge) {
+		shouldAnswer := s.State == state.Up && s.Stage != "" && up >= sshDelay
+		isOfInterest := selected[s.Name] || f.Selected == nil && up < eventsAge
+		if shouldAnswer && isOfInterest {
 			states = append(states, s)
 		}
 	}

@@ -331,7 +331,8 @@ func (v *Boots) rate(s state.NodeState, now time.Time) float64 {
 // Problems prints the failed nodes, the slow nodes, and the selected nodes that have not begun to boot.
 func (v *Boots) Problems(s *Screen, now time.Time) {
 	list := slices.DeleteFunc(slices.Clone(v.active), func(n state.NodeState) bool {
-		return v.progressOf(n, now) != nodeFailed && n.State != state.Looping && (n.State != state.Booting || n.Reason == "")
+		isHeldUp := n.State == state.Booting && n.Reason != ""
+		return v.progressOf(n, now) != nodeFailed && n.State != state.Looping && !isHeldUp
 	})
 	if len(list) > 0 {
 		s.line("")
