@@ -28,7 +28,7 @@ func TestSequencesFindOldRules(t *testing.T) {
 		"a new card installs":         {{"losses.go", "p.Request > 0 && !p.KeepSystem", "p.Request > 0 && !p.KeepSystem || p.Moved"}},
 		"a token names only the node": {
 			{"../../boot/handler.go", "t.Machine != inv.StoredStatus(n.ID).Machine", "false"},
-			{"../../boot/token.go", "t.Card = booted", "_ = booted"},
+			{"../../boot/token.go", "Card: booted}", `Card: ""}`},
 		},
 		"advice names only the mount point": {
 			{"losses.go", "l.refusal.add(&l.refusal.others,", "l.refusal.addLoss([]string{mount}, nil,"},
