@@ -21,8 +21,11 @@ func Read(name string, file []byte) ([]byte, error) {
 	number := 0
 	for line := range bytes.Lines(text) {
 		number++
-		if !isText(line) {
+		if !utf8.Valid(line) {
 			break
+		}
+		if !isText(line) {
+			return nil, fmt.Errorf("%s is not UTF-8 text: line %d has a zero byte, or another encoding. Remove the byte, or save the file as UTF-8", name, number)
 		}
 	}
 	return nil, fmt.Errorf("%s is not UTF-8 text: line %d has another encoding. Save the file as UTF-8", name, number)

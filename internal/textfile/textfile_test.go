@@ -54,7 +54,7 @@ func TestPlain(t *testing.T) {
 
 func TestRefusalNamesLine(t *testing.T) {
 	for file, line := range map[string]string{
-		"a\nb\xe9\nc": "line 2", "a\rb\rc\xe9\r": "line 3", "a\x00\n\x00": "line 1",
+		"a\nb\xe9\nc": "line 2", "a\rb\rc\xe9\r": "line 3", "a\x00\n\x00": "line 1", "a\nb\x00": "line 2 has a zero byte",
 		"\xff\xfea\x00b": "line 1", // cut off
 	} {
 		if _, err := Read("f", []byte(file)); err == nil || !strings.Contains(err.Error(), line) {
