@@ -37,8 +37,8 @@ func Announce(before, after *inventory.Inventory) []string {
 		if losesMachine && earlier.holdsPartscript(old) {
 			all.add(n, lostProtection)
 		}
-		endsRequest := was.request != is.request || old.MAC != n.MAC
-		if was.request.Replaces() && endsRequest && isInstalling(before.StoredStatus(id)) {
+		endsReplacement := was.request.Replaces() && (was.request != is.request || old.MAC != n.MAC)
+		if endsReplacement && isInstalling(before.StoredStatus(id)) {
 			all.add(n, tooLate)
 		}
 		hasOldRequest := n.Reinstall.Request > 0 && (!existed || old.Reinstall != n.Reinstall)
