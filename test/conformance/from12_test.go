@@ -40,7 +40,7 @@ func TestFromLuna12(t *testing.T) {
 	d := shellAt(t, l, h).forTest(t)
 	root, err := filepath.Abs(filepath.Join("..", ".."))
 	d.must(err)
-	d.env = append(d.env, "TREE="+filepath.Join(l.Dir(), "tree"), "DUMP="+filepath.Join(root, "legacy", "testdata", "clean", "dump"))
+	d.env = append(d.env, "TREE="+filepath.Join(l.Dir(), "tree"), "DUMP="+filepath.Join(root, "cli", "migrate", "luna12", "testdata", "clean", "dump"))
 	// The tree is a Debian image. Its kernel gets the version from the database.
 	d.ok("cp -a "+labtest.SmallTree(t)+" $TREE", `cd $TREE && k=$(ls lib/modules) && new=3.10.0-862.el7.x86_64 && mv lib/modules/$k lib/modules/$new &&
 		mv boot/vmlinuz-$k boot/vmlinuz-$new && chroot . depmod $new`)

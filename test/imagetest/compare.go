@@ -1,4 +1,4 @@
-// Package imagetest creates and compares trees for the tests of the packages in internal/image.
+// Package imagetest creates and compares trees for the tests of the packages in image.
 package imagetest
 
 import (

@@ -50,7 +50,7 @@ func newCluster(t *testing.T, name string) (context.Context, cluster) {
 // shell runs a script on a head, in the directory of the samples. The program luna comes from the directory bin.
 func (c cluster) shell(ctx context.Context, t *testing.T, h *site.Head, bin, script string) string {
 	t.Helper()
-	cmd := h.Command(ctx, "env", "-C", filepath.Join(release.Root(t), "internal", "formats", commit, "testdata"), "PATH="+bin+":"+os.Getenv("PATH"),
+	cmd := h.Command(ctx, "env", "-C", filepath.Join(release.Root(t), "inventory", commit, "testdata"), "PATH="+bin+":"+os.Getenv("PATH"),
 		"HOME="+c.Lab.Dir(), "TREES="+filepath.Join(c.Lab.Dir(), "trees"), "LUNA_SERVER=unix://"+h.Socket(), "sh", "-exc", script)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
