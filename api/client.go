@@ -34,6 +34,8 @@ type Client struct {
 	DryRun bool
 	// Local asks the head for the local state, even if the state is stale: see [ReadHeader].
 	Local bool
+	// Term, if not 0, is the term of Raft in which the head must lead to accept a forwarded command.
+	Term uint64
 	// Stale, if not nil, is called with the reason if an answer may be stale.
 	Stale func(reason string)
 	// Wrote, if not nil, is called with the answer to each change.
@@ -102,6 +104,9 @@ func (c *Client) request(ctx context.Context, method, path string, in any) (*htt
 	req.Header.Set(FormatHeader, strconv.Itoa(inventory.FormatVersion))
 	if c.Local {
 		req.Header.Set(ReadHeader, ReadLocal)
+	}
+	if c.Term != 0 {
+		req.Header.Set("Luna-Term", strconv.FormatUint(c.Term, 10))
 	}
 	return req, nil
 }
@@ -381,7 +386,7 @@ func (c *Client) Admit(ctx context.Context, r AdmitRequest) (AdmitReply, error) 
 	return fetch[AdmitReply](ctx, c, "POST", PathAdmissions, r)
 }
 
-// Forward sends a command to the leader.
+// Forward sends a command to the leader of the term in c.Term.
 func (c *Client) Forward(ctx context.Context, command []byte) (Applied, error) {
 	return fetch[Applied](ctx, c, "POST", PathCommands, json.RawMessage(command))
 }

@@ -123,7 +123,9 @@ func (r *Replica) forward(ctx context.Context, leader *inventory.Head, data []by
 			}
 		}
 	}()
-	return r.clients.withTimeout(leader, 0).Forward(ctx, data)
+	client := *r.clients.withTimeout(leader, 0)
+	client.Term = r.peer.Term()
+	return client.Forward(ctx, data)
 }
 
 // commit sends a command to the leader until the leader has applied the command, or until an election is
@@ -200,8 +202,13 @@ func (r *Replica) ApplyOnce(ctx context.Context, c inventory.Command) error {
 	return err
 }
 
-// Forwarded applies a command from a remote head. Only the leader accepts the command.
-func (r *Replica) Forwarded(ctx context.Context, data []byte) (api.Applied, error) {
+// Forwarded applies a command from a remote head. Only the leader accepts the command, and only in the term that the sender names.
+// A request can arrive seconds late, when the local head leads again. The sender has then asked the leader in between, and if that
+// one has refused the command, no receipt would stop this copy. Heads of the previous release name no term.
+func (r *Replica) Forwarded(ctx context.Context, term uint64, data []byte) (api.Applied, error) {
+	if term != 0 && term != r.peer.Term() {
+		return api.Applied{}, r.Explain(consensus.ErrNotLeader)
+	}
 	e, err := inventory.Decode(data)
 	if err != nil { // heads could not apply such a log entry
 		return api.Applied{}, inventory.Errorf(inventory.KindInvalid, "", "", "%v", err)

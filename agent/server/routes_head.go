@@ -10,6 +10,7 @@ import (
 
 // forwarded is a command of a remote head. The library does not decode a raw body, which saves much memory.
 type forwarded struct {
+	Term    uint64          `header:"Luna-Term"`
 	RawBody json.RawMessage `contentType:"application/json"`
 }
 
@@ -73,7 +74,7 @@ func (s *Server) headRoutes() {
 		return s.Authority.Admit(ctx, in.Body)
 	})
 	on(s, api.RoleHead, "POST", api.PathCommands, "Apply a command received by a different head", func(ctx context.Context, in *forwarded) (api.Applied, error) {
-		return s.Mesh.Forwarded(ctx, bytes.Clone(in.RawBody)) // the library reuses the buffer
+		return s.Mesh.Forwarded(ctx, in.Term, bytes.Clone(in.RawBody)) // the library reuses the buffer
 	})
 	on(s, api.RoleHead, "GET", "/v1/commands/read-index", "Return the Raft index that a head must have applied for a current answer", func(ctx context.Context, _ *none) (api.Fresh, error) {
 		i, err := s.Mesh.ReadIndex(ctx)
