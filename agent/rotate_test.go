@@ -220,11 +220,14 @@ func TestRemovedHeadLeavesAfterARotation(t *testing.T) {
 // TestRotateDuringASlowElection: like every change, a rotation waits for a leader for eight seconds, which is longer than a read does.
 func TestRotateDuringASlowElection(t *testing.T) {
 	t.Parallel()
-	slow := func(c *config.Config) { c.Timing.Heartbeat, c.Timing.Election = 2*time.Second, 2*time.Second }
-	leader := agenttest.Mesh(t, 1)[0]
-	heads := []*agenttest.Head{leader, agenttest.Start(t, "h2", slow), agenttest.Start(t, "h3", slow)}
+	// Gossip is slowed down with Raft, because a head that misses a majority refuses each change at once.
+	slow := func(c *config.Config) {
+		c.Timing.Heartbeat, c.Timing.Election, c.Timing.Suspicion = 2*time.Second, 2*time.Second, 100
+	}
+	heads := []*agenttest.Head{agenttest.Start(t, "h1", slow), agenttest.Start(t, "h2", slow), agenttest.Start(t, "h3", slow)}
+	agenttest.Init(t, heads[0])
 	for _, h := range heads[1:] {
-		h.JoinAt(t, leader)
+		h.JoinAt(t, heads[0])
 	}
 	voters(t, heads, names(heads)...)
 	leader, others := leaderOf(t, heads)
