@@ -22,7 +22,7 @@ func selectionOf(r *http.Request) string {
 		return r.PathValue("name")
 	case path == api.PathEvents:
 		return r.URL.Query().Get("node")
-	case r.Method == http.MethodGet && needsFreshState(r): // a head without a cluster answers other requests, and has no inventory
+	case r.Method == http.MethodGet && needsFreshState(r.Context(), r): // a head without a cluster answers other requests, and has no inventory
 		return r.URL.Query().Get("names")
 	}
 	return ""

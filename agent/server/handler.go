@@ -106,17 +106,18 @@ func (s *Server) handler() http.Handler {
 			return
 		}
 		c := s.Identify(r)
+		isDry := slices.ContainsFunc(r.URL.Query()[api.DryRunParameter], func(value string) bool { return value != "false" })
 		a, out := &audit.Action{}, &audit.Answer{ResponseWriter: w}
 		defer func() {
 			if cause := recover(); cause != nil {
 				a.Fail(inventory.Errorf(inventory.KindInternal, "", "", "the request was aborted"))
 				defer panic(cause) // the server reports the panic
 			}
-			auditor.Record(r, isDry(r), c, a, out)
+			auditor.Record(r, isDry, c, a, out)
 		}()
 		limitRequest(r, c.Role)
 		ctx := audit.With(r.Context(), a)
-		ctx = context.WithValue(ctx, dryRunKey{}, isDry(r))
+		ctx = context.WithValue(ctx, dryRunKey{}, isDry)
 		ctx = s.refresh(ctx, out, r, c)
 		if isCredential(c.Role) {
 			c = s.Identify(r) // the credential may be revoked in the newest state
@@ -144,7 +145,7 @@ func (s *Server) refresh(ctx context.Context, w http.ResponseWriter, r *http.Req
 	if c.Role == api.RoleNobody || s.Mesh == nil {
 		return ctx
 	}
-	if !needsFreshState(r) {
+	if !needsFreshState(ctx, r) {
 		if r.Method != http.MethodGet && isCredential(c.Role) {
 			_ = s.Mesh.Fresh(ctx) // without a leader, the change fails later with a better error
 		}
@@ -158,13 +159,8 @@ func (s *Server) refresh(ctx context.Context, w http.ResponseWriter, r *http.Req
 
 type dryRunKey struct{}
 
-// isDryRun is isDry for the request of a context.
+// isDryRun reports whether the request of a context is a dry run.
 func isDryRun(ctx context.Context) bool { return ctx.Value(dryRunKey{}) == true }
-
-// isDry reports whether the request is a dry run.
-func isDry(r *http.Request) bool {
-	return slices.ContainsFunc(r.URL.Query()[api.DryRunParameter], func(value string) bool { return value != "false" })
-}
 
 // addStale adds a text to StaleHeader. Clients read only the first value of the header.
 func addStale(w http.ResponseWriter, text string) {
@@ -180,11 +176,12 @@ func addStale(w http.ResponseWriter, text string) {
 
 // needsFreshState reports whether the answer needs the newest state. The status of the head itself and the requests
 // between heads do not.
-func needsFreshState(r *http.Request) bool {
+func needsFreshState(ctx context.Context, r *http.Request) bool {
 	isAboutHead := slices.Contains([]string{"/v1/head", "/v1/backup", "/v1/openapi.yaml", "/v1/openapi.json"}, r.URL.Path)
 	isForClients := strings.HasPrefix(r.URL.Path, "/v1/") && !strings.HasPrefix(r.URL.Path, api.PathCommands)
-	onlyReads := r.Method == http.MethodGet || isDry(r)
-	return onlyReads && isForClients && !isAboutHead && r.Header.Get(api.ReadHeader) != api.ReadLocal
+	onlyReads := r.Method == http.MethodGet || isDryRun(ctx)
+	acceptsLocalState := r.Header.Get(api.ReadHeader) == api.ReadLocal
+	return onlyReads && isForClients && !isAboutHead && !acceptsLocalState
 }
 
 // oneLine removes line breaks from the value of a header.

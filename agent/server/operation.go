@@ -77,7 +77,7 @@ func (s *Server) handle(op huma.Operation, do func(http.ResponseWriter, *http.Re
 	s.api.OpenAPI().AddOperation(&op)
 	s.mux.HandleFunc(op.Method+" "+op.Path, func(w http.ResponseWriter, r *http.Request) {
 		err := checkParameters(r, &op)
-		if err == nil && isDry(r) && op.Method != http.MethodGet {
+		if err == nil && isDryRun(r.Context()) && op.Method != http.MethodGet {
 			err = errNoDryRun
 		}
 		if err == nil {
@@ -101,6 +101,9 @@ func queryParameter(name, kind, doc string) *huma.Param {
 // checkParameters refuses a change with a query parameter that the operation does not have. Otherwise a misspelt dry_run would
 // make the change.
 func checkParameters(r *http.Request, op *huma.Operation) error {
+	if op.Method == http.MethodGet {
+		return nil
+	}
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	for name := range query {
 		known := func(p *huma.Param) bool { return p.In == "query" && p.Name == name }
@@ -108,7 +111,7 @@ func checkParameters(r *http.Request, op *huma.Operation) error {
 			err = fmt.Errorf("unknown query parameter %q", name)
 		}
 	}
-	if err == nil || op.Method == http.MethodGet {
+	if err == nil {
 		return nil
 	}
 	return inventory.Errorf(inventory.KindInvalid, "", "", "%v: nothing was changed. /v1/openapi.yaml lists the parameters", err)
