@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -106,7 +107,7 @@ func (s *Server) handler() http.Handler {
 			return
 		}
 		c := s.Identify(r)
-		isDry := slices.ContainsFunc(r.URL.Query()[api.DryRunParameter], func(value string) bool { return value != "false" })
+		isDry := slices.ContainsFunc(r.URL.Query()[api.DryRunParameter], isNotFalse)
 		a, out := &audit.Action{}, &audit.Answer{ResponseWriter: w}
 		defer func() {
 			if cause := recover(); cause != nil {
@@ -161,6 +162,12 @@ type dryRunKey struct{}
 
 // isDryRun reports whether the request of a context is a dry run.
 func isDryRun(ctx context.Context) bool { return ctx.Value(dryRunKey{}) == true }
+
+// isNotFalse also accepts a value that is no boolean, so that a misspelt dry run changes nothing.
+func isNotFalse(value string) bool {
+	isTrue, err := strconv.ParseBool(value)
+	return isTrue || err != nil
+}
 
 // addStale adds a text to StaleHeader. Clients read only the first value of the header.
 func addStale(w http.ResponseWriter, text string) {

@@ -321,13 +321,24 @@ func TestMisspeltDryRun(t *testing.T) {
 	h := newFullHead(t)
 	for query, want := range map[string]int{
 		"dryrun=true": http.StatusBadRequest, "dry-run=true": http.StatusBadRequest, "dry_run=true;": http.StatusBadRequest,
-		"dry_run": http.StatusOK, "dry_run=false&dry_run=true": http.StatusOK, "dry_run=true": http.StatusOK,
+		"dry_run": http.StatusOK, "dry_run=false&dry_run=true": http.StatusOK, "dry_run=true": http.StatusOK, "dry_run=yes": http.StatusOK,
 	} {
 		if status, answer, _ := h.ask(api.RoleAdmin, http.MethodDelete, "/v1/nodes/node001?"+query, ""); status != want {
 			t.Errorf("%s: status %d, want %d: %s", query, status, want, answer)
 		}
 		if _, ok := h.View().Node("node001"); !ok {
 			t.Fatalf("%s: the node is deleted", query)
+		}
+	}
+}
+
+// TestNoDryRun has the spellings of false that HTTP libraries send.
+func TestNoDryRun(t *testing.T) {
+	h := newFullHead(t)
+	for _, value := range []string{"false", "False", "0"} {
+		_, answer, _ := h.ask(api.RoleAdmin, http.MethodPatch, "/v1/nodes/node001?dry_run="+value, `{"comment":"`+value+`"}`)
+		if n, _ := h.View().Node("node001"); n.Comment == nil || *n.Comment != value {
+			t.Errorf("dry_run=%s has changed nothing: %s", value, answer)
 		}
 	}
 }
