@@ -28,13 +28,14 @@ func (l *Lifecycle) ConnectHeads(ctx context.Context, r api.ConnectRequest) (api
 		return api.ConnectReply{}, err
 	}
 	reply := api.ConnectReply{Warnings: []string{}}
+	began := time.Now()
 	failures := contact(ctx, m, r.Heads)
 	if len(failures) > 0 && len(failures) == len(r.Heads) {
 		return reply, l.refuse("%s", strings.Join(failures, "\n"))
 	}
 	reply.Warnings = append(reply.Warnings, failures...)
-	silent := awaitHeads(ctx, m)
-	if !isSettled(m) {
+	isRecorded, silent := awaitHeads(ctx, m, began)
+	if !isRecorded {
 		reason := m.WhyNoChange()
 		if len(m.Votes().Away) > 0 { // they are listed below
 			reason = "too few heads answer"
@@ -85,31 +86,46 @@ func contact(ctx context.Context, m *mesh.Mesh, addresses []string) (failures []
 	return failures
 }
 
-// awaitHeads waits until the addresses are recorded and all live heads answer, at most for connectTimeout. It returns the silent heads.
-// Gossip is no proof, because it also reaches a head that has lost its recorded address.
-func awaitHeads(ctx context.Context, m *mesh.Mesh) []*inventory.Head {
+// awaitHeads waits until the addresses are recorded and all heads answer that were alive since began, at most for connectTimeout.
+// It returns the silent heads. Gossip is no proof, because it also reaches a head that has lost its recorded address.
+func awaitHeads(ctx context.Context, m *mesh.Mesh, began time.Time) (isRecorded bool, silent []*inventory.Head) {
 	waiting, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	for !isSettled(m) && mesh.Sleep(waiting, 100*time.Millisecond) {
+	for { // a further election does not undo the result
+		if isRecorded = isSettled(m, aliveSince(m, began)); isRecorded || !mesh.Sleep(waiting, 100*time.Millisecond) {
+			break
+		}
 	}
 	for {
-		answers := m.AskAll(ctx)
-		silent := slices.DeleteFunc(slices.Collect(m.View().Heads()), func(h *inventory.Head) bool {
+		answers, alive := m.AskAll(ctx), aliveSince(m, began)
+		silent = slices.DeleteFunc(slices.Collect(m.View().Heads()), func(h *inventory.Head) bool {
 			_, hasAnswered := answers[h.Name]
 			return hasAnswered
 		})
-		mayAnswerSoon := slices.ContainsFunc(silent, func(h *inventory.Head) bool { return m.IsAlive(h.Name) })
+		mayAnswerSoon := slices.ContainsFunc(silent, func(h *inventory.Head) bool { return alive[h.Name].IsValid() })
 		if !mayAnswerSoon || !mesh.Sleep(waiting, 100*time.Millisecond) {
-			return silent
+			return isRecorded, silent
 		}
 	}
 }
 
-// isSettled reports whether the local head has the newest inventory, with the present address of each live head.
-func isSettled(m *mesh.Mesh) bool {
-	hasMoved := func(p consensus.Member) bool {
-		h, listed := m.View().Head(p.Name)
-		return listed && p.State == consensus.Alive && h.Address != p.Addr.Addr()
+// aliveSince returns the address of each head that was alive at some time since began. Gossip can lose a busy head for a moment.
+func aliveSince(m *mesh.Mesh, began time.Time) map[string]netip.Addr {
+	addresses := map[string]netip.Addr{}
+	for _, p := range m.Peer.Members() {
+		if p.State == consensus.Alive || p.Since.After(began) {
+			addresses[p.Name] = p.Addr.Addr()
+		}
 	}
-	return m.State().Rights().Newest && !slices.ContainsFunc(m.Peer.Members(), hasMoved)
+	return addresses
+}
+
+// isSettled reports whether the local head has the newest inventory, with the given addresses of heads.
+func isSettled(m *mesh.Mesh, addresses map[string]netip.Addr) bool {
+	for h := range m.View().Heads() {
+		if a, ok := addresses[h.Name]; ok && a != h.Address {
+			return false
+		}
+	}
+	return m.State().Rights().Newest
 }
