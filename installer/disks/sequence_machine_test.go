@@ -268,12 +268,24 @@ func (r *modelRun) ask() (outcome string) {
 	if r.old && needsRecord(p.Disks) {
 		return "refused by the heads"
 	}
+	if r.needsConfirmation(p) && p.Disks.Run != r.name { // a late report of an earlier run is the last one
+		r.report(plan.Report{Stage: plan.StageRequest})
+		return "waits for the heads"
+	}
 	r.node, _ = w.View().Node(r.nodeName)
 	r.license = w.judge.licenseOf(r)
 	root, disks := layoutOf(w.View(), r.node)
 	r.layout = root + disks
 	r.waiting = nil
 	return r.follow(p)
+}
+
+// needsConfirmation reports whether the installer follows a plan only if it names the run, as in Installer.confirmInstallation.
+func (r *modelRun) needsConfirmation(p plan.Plan) bool {
+	if p.Disks == nil || p.Disks.Installed {
+		return false
+	}
+	return p.RootType == plan.RootDisk || !r.old && p.Disks.Request > 0
 }
 
 // needsRecord reports whether the heads of release 2.2.0 have refused a plan to the installer of release 0b8a2b7.
