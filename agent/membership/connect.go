@@ -86,15 +86,14 @@ func contact(ctx context.Context, m *mesh.Mesh, addresses []string) (failures []
 	return failures
 }
 
-// awaitHeads waits until the addresses are recorded and all heads answer that were alive since began, at most for connectTimeout.
+// awaitHeads waits until the addresses are recorded and the heads of [aliveSince] answer, at most for connectTimeout.
 // It returns the silent heads. Gossip is no proof, because it also reaches a head that has lost its recorded address.
 func awaitHeads(ctx context.Context, m *mesh.Mesh, began time.Time) (isRecorded bool, silent []*inventory.Head) {
 	waiting, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	for { // a further election does not undo the result
-		if isRecorded = isSettled(m, aliveSince(m, began)); isRecorded || !mesh.Sleep(waiting, 100*time.Millisecond) {
-			break
-		}
+	isRecorded = isSettled(m, began)
+	for !isRecorded && mesh.Sleep(waiting, 100*time.Millisecond) {
+		isRecorded = isSettled(m, began)
 	}
 	for {
 		answers, alive := m.AskAll(ctx), aliveSince(m, began)
@@ -120,8 +119,9 @@ func aliveSince(m *mesh.Mesh, began time.Time) map[string]netip.Addr {
 	return addresses
 }
 
-// isSettled reports whether the local head has the newest inventory, with the given addresses of heads.
-func isSettled(m *mesh.Mesh, addresses map[string]netip.Addr) bool {
+// isSettled reports whether the local head has the newest inventory, with the addresses of [aliveSince].
+func isSettled(m *mesh.Mesh, began time.Time) bool {
+	addresses := aliveSince(m, began)
 	for h := range m.View().Heads() {
 		if a, ok := addresses[h.Name]; ok && a != h.Address {
 			return false
