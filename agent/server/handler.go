@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -107,7 +108,7 @@ func (s *Server) handler() http.Handler {
 			return
 		}
 		c := s.Identify(r)
-		isDry := slices.ContainsFunc(r.URL.Query()[api.DryRunParameter], isNotFalse)
+		isDry, badDryRun := parseDryRun(r)
 		a, out := &audit.Action{}, &audit.Answer{ResponseWriter: w}
 		defer func() {
 			if cause := recover(); cause != nil {
@@ -131,7 +132,7 @@ func (s *Server) handler() http.Handler {
 			}
 		}
 		format, err := clientFormat(r)
-		if err != nil {
+		if err = cmp.Or(err, badDryRun); err != nil {
 			writeError(out, err)
 			return
 		}
@@ -163,10 +164,16 @@ type dryRunKey struct{}
 // isDryRun reports whether the request of a context is a dry run.
 func isDryRun(ctx context.Context) bool { return ctx.Value(dryRunKey{}) == true }
 
-// isNotFalse also accepts a value that is no boolean, so that a misspelt dry run changes nothing.
-func isNotFalse(value string) bool {
-	isTrue, err := strconv.ParseBool(value)
-	return isTrue || err != nil
+// parseDryRun reports whether the request asks for a dry run. The parameter alone means true.
+func parseDryRun(r *http.Request) (isDry bool, _ error) {
+	for _, value := range r.URL.Query()[api.DryRunParameter] {
+		isTrue, err := strconv.ParseBool(cmp.Or(value, "true"))
+		if err != nil {
+			return false, inventory.Errorf(inventory.KindInvalid, "", "", "%s must be true or false: nothing was changed", api.DryRunParameter)
+		}
+		isDry = isDry || isTrue
+	}
+	return isDry, nil
 }
 
 // addStale adds a text to StaleHeader. Clients read only the first value of the header.
@@ -187,8 +194,9 @@ func needsFreshState(ctx context.Context, r *http.Request) bool {
 	isAboutHead := slices.Contains([]string{"/v1/head", "/v1/backup", "/v1/openapi.yaml", "/v1/openapi.json"}, r.URL.Path)
 	isForClients := strings.HasPrefix(r.URL.Path, "/v1/") && !strings.HasPrefix(r.URL.Path, api.PathCommands)
 	onlyReads := r.Method == http.MethodGet || isDryRun(ctx)
+	readsInventory := onlyReads && isForClients && !isAboutHead
 	acceptsLocalState := r.Header.Get(api.ReadHeader) == api.ReadLocal
-	return onlyReads && isForClients && !isAboutHead && !acceptsLocalState
+	return readsInventory && !acceptsLocalState
 }
 
 // oneLine removes line breaks from the value of a header.

@@ -321,7 +321,8 @@ func TestMisspeltDryRun(t *testing.T) {
 	h := newFullHead(t)
 	for query, want := range map[string]int{
 		"dryrun=true": http.StatusBadRequest, "dry-run=true": http.StatusBadRequest, "dry_run=true;": http.StatusBadRequest,
-		"dry_run": http.StatusOK, "dry_run=false&dry_run=true": http.StatusOK, "dry_run=true": http.StatusOK, "dry_run=yes": http.StatusOK,
+		"dry_run": http.StatusOK, "dry_run=false&dry_run=true": http.StatusOK, "dry_run=true": http.StatusOK,
+		"dry_run=yes": http.StatusBadRequest, "dry_run=no": http.StatusBadRequest,
 	} {
 		if status, answer, _ := h.ask(api.RoleAdmin, http.MethodDelete, "/v1/nodes/node001?"+query, ""); status != want {
 			t.Errorf("%s: status %d, want %d: %s", query, status, want, answer)
