@@ -3,11 +3,13 @@ package agent_test
 import (
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/agenttest"
 	"github.com/clustervision/luna/test/kit"
@@ -29,19 +31,54 @@ func TestSettingsPrecedeTheSuccess(t *testing.T) {
 	}
 
 	s.fetch(busy, "n1", "plan")
-	url := "http://" + netip.AddrPortFrom(idle.Config.Bind, uint16(idle.Config.HTTPPort)).String() + "/status?node=n1"
-	success := `{"stage": "install.success", "run": "first", "number": 9, "version": "` + firstVersion + `"}`
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(success))
-	noError(t, err)
-	request.Header.Set("Authorization", "Bearer "+idle.BootToken("n1"))
-	answer, err := kit.AsInstaller(request)
-	noError(t, err)
-	noError(t, answer.Body.Close())
+	answer := postStatus(t, idle, "n1", `{"stage": "install.success", "run": "first", "number": 9, "version": "`+firstVersion+`"}`)
 
 	n, err := idle.Node(t.Context(), "n1")
 	noError(t, err)
 	if n.Settings != "current" {
-		t.Errorf("after the answer %s, the settings of the node are %q", answer.Status, n.Settings)
+		t.Errorf("after the answer %s, the settings of the node are %q", answer, n.Settings)
+	}
+}
+
+// postStatus sends the report of an installer to a head, and returns the status of the answer.
+func postStatus(t *testing.T, h *agenttest.Head, node, report string) string {
+	t.Helper()
+	url := "http://" + netip.AddrPortFrom(h.Config.Bind, uint16(h.Config.HTTPPort)).String() + "/status?node=" + node
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(report))
+	noError(t, err)
+	request.Header.Set("Authorization", "Bearer "+h.BootToken(node))
+	answer, err := kit.AsInstaller(request)
+	noError(t, err)
+	noError(t, answer.Body.Close())
+	return answer.Status
+}
+
+// TestSwitchOffOvertakesReport: a head collects reports for a second. A node that is switched off meanwhile is off, and not booting.
+func TestSwitchOffOvertakesReport(t *testing.T) {
+	t.Parallel()
+	s := newVersionSite(t)
+	n, _ := s.head.View().Node("n1")
+	isOffAt := func(stage string) bool {
+		var status inventory.Status
+		agenttest.Eventually(t, timeout, "the report is stored", func() bool {
+			status = s.head.View().StoredStatus(n.ID)
+			return status.Stage == stage
+		})
+		return status.Off
+	}
+
+	postStatus(t, s.head, "n1", `{"stage": "install.unpack", "run": "first", "number": 5}`)
+	s.head.Do(t, inventory.RecordStatus{Statuses: state.SwitchOff(n, time.Now().UTC())})
+	if !isOffAt(plan.StageUnpack) {
+		t.Error("a report from before the node was switched off has ended the state off")
+	}
+	if used := slices.Collect(s.head.View().UsedBy(n.ID)); len(used) > 0 {
+		t.Errorf("the node is off, and uses %s", used[0].Addr)
+	}
+
+	postStatus(t, s.head, "n1", `{"stage": "install.prescript", "run": "second", "number": 2}`)
+	if isOffAt(plan.StagePreScript) {
+		t.Error("the node has started again, and is still off")
 	}
 }
 

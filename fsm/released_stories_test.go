@@ -29,6 +29,8 @@ func ruleStories() []string {
 		"restart 1s address 1s off 1s script" + diskless + "1s up 1s off" + diskless + "1s up 1s restart" + diskless,
 		diskless + "1s up 1m address restart 1s script -2s restart 3s begin 1s success 1s up -10s restart",
 		diskless + "1s up 2h kexec kexec 1s begin 1s success 2h begin 1s kexec 1s success kexec 2h address kexec",
+		// Reports from before the node was switched off.
+		diskless + "1s off -1s up 1m address 1s off -1s script 2s begin 1m off -59s write -1s success 2m off -1s restart",
 		// Shutdowns.
 		diskless + "1s up 1m shutdown 14m down 1s up 1m down 1s up 1s shutdown 1s restart 1s down",
 		// Long boots and long histories.

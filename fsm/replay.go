@@ -25,6 +25,8 @@ const (
 
 	formatStaging   = 11 // the heads keep the versions that were proven last
 	formatUnplugged = 11 // the address of an unbooted machine waits for no head
+
+	formatLateReports = 12 // a node stays off after a report from before it was switched off
 )
 
 // predates reports whether a command is from before a format.

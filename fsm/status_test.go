@@ -3,8 +3,10 @@ package fsm_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/test/kit"
 )
 
@@ -39,6 +41,39 @@ func TestStatusOrder(t *testing.T) {
 			got, _ := s.View().Status(n.ID)
 			if got.Stage != test.want || got.Number != test.wantsNumber {
 				t.Errorf("the node is at %s, word %d", got.Stage, got.Number)
+			}
+		})
+	}
+}
+
+// TestReportsAfterOff verifies which reports end the state off, if they are stored after it.
+func TestReportsAfterOff(t *testing.T) {
+	off := epoch.Add(time.Hour)
+	before, after := off.Add(-time.Second), off.Add(time.Second)
+	for name, test := range map[string]struct {
+		report   inventory.Status
+		staysOff bool
+	}{
+		"an earlier stage":          {inventory.Status{Stage: plan.StageUnpack, Time: before}, true},
+		"an earlier answer":         {inventory.Status{Up: true, UpSince: before}, true},
+		"an earlier silence":        {inventory.Status{UpSince: before}, true},
+		"a new boot":                {inventory.Status{Stage: inventory.StageAddress, Time: after}, false},
+		"a later answer":            {inventory.Status{Up: true, UpSince: after}, false},
+		"a start by a slower clock": {inventory.Status{SwitchedOn: before, UpSince: before}, false},
+		"a clock that was set back": {inventory.Status{Stage: inventory.StageAddress, Time: epoch}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := fullSite(t)
+			n, _ := s.View().Node("node001")
+			for _, report := range []inventory.Status{{Stage: plan.StageSuccess, Time: epoch}, {Off: true, UpSince: off}, test.report} {
+				s.must(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: n.Name, Status: report}}})
+			}
+			got := s.View().StoredStatus(n.ID)
+			if got.Off != test.staysOff || got.Off && got.Up {
+				t.Errorf("off is %t, and up is %t", got.Off, got.Up)
+			}
+			if test.report.Stage != "" && got.Stage != test.report.Stage {
+				t.Errorf("the report is lost: the stage is %s", got.Stage)
 			}
 		})
 	}
