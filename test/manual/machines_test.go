@@ -75,12 +75,13 @@ func (m *machine) obeyBMC(ctx context.Context) {
 	var before state
 	stop := func() {}
 	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) { // poll interval
-		now := state{on: m.bmc.Power()}
+		var now state
 		for _, call := range m.bmc.Calls() {
 			if call == "reset 1" || call == "power 0" {
 				now.interruptions++
 			}
 		}
+		now.on = m.bmc.Power() // after the calls, or "power 0" could look like a reset
 		if now == before {
 			continue
 		}

@@ -194,7 +194,7 @@ func (s *Sim) SetPower(on bool) {
 }
 
 // Calls returns the commands from the BMC to the machine, in order: "power 1", "power 0", "reset 1", "identify SECONDS
-// 0".
+// 0". A command appears after its effect on [Sim.Power].
 func (s *Sim) Calls() []string {
 	s.tb.Helper()
 	return strings.FieldsFunc(s.read("calls"), func(r rune) bool { return r == '\n' })
@@ -256,7 +256,7 @@ case "$1 $2" in
 "get power") echo "power:$(cat power)" ;;
 "get boot") echo "boot:$(cat boot 2>/dev/null || echo none)" ;;
 "set boot") echo "boot $3" >>calls; echo "$3" >boot ;;
-"set power") echo "power $3" >>calls; echo "$3" >power.new; mv power.new power ;;
+"set power") echo "$3" >power.new; mv power.new power; echo "power $3" >>calls ;;
 set*) shift; echo "$*" >>calls ;;
 esac
 `
