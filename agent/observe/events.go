@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
@@ -124,7 +125,11 @@ func boots(inv *inventory.Inventory, q api.EventQuery, nodes map[inventory.ID]*i
 			return
 		}
 		for _, b := range s.Boots {
+			wasUp := history.Reached(b, inventory.StageUp)
 			for i, stage := range b.Stages {
+				if stage.Stage == inventory.StageDown && !wasUp {
+					continue // switched off during the boot
+				}
 				e := api.Event{
 					Type: api.EventReport, Time: b.Start.Add(time.Duration(stage.After * float64(time.Second))),
 					Node: n.Name, MAC: n.MAC, Head: stage.Head, Stage: stage.Stage,

@@ -168,6 +168,25 @@ func TestEventsOfInventory(t *testing.T) {
 	}
 }
 
+// TestEndOfAnswers: only a node that has answered pings stops answering. The history has the same stage for each lpower off.
+func TestEndOfAnswers(t *testing.T) {
+	start := time.Now().Add(-time.Minute).UTC()
+	stages := func(names ...string) (all []inventory.BootStage) {
+		for i, name := range names {
+			all = append(all, inventory.BootStage{Stage: name, After: float64(i)})
+		}
+		return all
+	}
+	o := testObserver(fixture(inventory.Status{Stage: inventory.StageRequest, Time: start.Add(10 * time.Second), Boots: []inventory.Boot{
+		{Start: start, Stages: stages(plan.StageSuccess, inventory.StageUp, inventory.StageDown)},
+		{Start: start.Add(10 * time.Second), Stages: stages(inventory.StageRequest, inventory.StageDown)},
+	}}))
+	want := "report node001 install.success\nup node001 \ndown node001 \nreport node001 boot.request"
+	if got := text(o.Events(t.Context(), api.EventQuery{Node: "node001"})); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
 // TestFollow: Follow passes each event once, and again after the end of a transfer.
 func TestFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
