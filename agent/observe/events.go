@@ -12,8 +12,8 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/inventory/hostlist"
+	"github.com/clustervision/luna/node/history"
 )
 
 const (
