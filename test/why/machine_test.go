@@ -20,7 +20,7 @@ const secureVars = "/usr/share/OVMF/OVMF_VARS_4M.ms.fd"
 func TestWhyWithMachines(t *testing.T) {
 	requireSoak(t)
 	t.Parallel()
-	c := newCluster(t, "whyvm")
+	c := clusterIn(t, labtest.New(t, "whyvm"))
 	ctx := labtest.Context(t, 30*time.Minute)
 	c.luna(t, "osimage add -n debian -p "+labtest.SmallTree(t))
 	c.luna(t, "osimage pack debian")

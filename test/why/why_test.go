@@ -103,10 +103,15 @@ func TestWhy(t *testing.T) {
 	}
 }
 
-// newCluster creates the heads and the objects. Before the network has a DHCP range, luna why must name this cause.
+// newCluster creates a cluster for simulated nodes. No kernel can start its initrds.
 func newCluster(t *testing.T, name string) *cluster {
 	l := labtest.New(t, name)
 	must(t, site.StubInstaller(l))
+	return clusterIn(t, l)
+}
+
+// clusterIn creates the heads and the objects. Before the network has a DHCP range, luna why must name this cause.
+func clusterIn(t *testing.T, l *lab.Lab) *cluster {
 	s := sitetest.Mesh(t.Context(), t, l, sitetest.Bin(t), 3)
 	must(t, s.Settle(t.Context()))
 	c := &cluster{s, l.Dir()}
