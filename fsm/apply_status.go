@@ -71,7 +71,8 @@ func recordReport(tx *inventory.Tx, n *inventory.Node, s inventory.NodeStatus) {
 func precedesOff(report, known inventory.Status) bool {
 	at := cmp.Or(report.Time, report.UpSince)
 	isStart := !report.SwitchedOn.IsZero()
-	return known.Off && !isStart && at.Before(known.UpSince) && at.After(known.UpSince.Add(-time.Minute))
+	isJustBefore := at.Before(known.UpSince) && at.After(known.UpSince.Add(-time.Minute))
+	return known.Off && isJustBefore && !isStart
 }
 
 // statusAfter returns the status of a node after a report, with the history of its boots.
