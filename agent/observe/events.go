@@ -125,11 +125,10 @@ func boots(inv *inventory.Inventory, q api.EventQuery, nodes map[inventory.ID]*i
 			return
 		}
 		for _, b := range s.Boots {
-			wasUp := history.Reached(b, inventory.StageUp)
+			if !history.Reached(b, inventory.StageUp) { // then down only means that the node was switched off
+				b.Stages = slices.DeleteFunc(slices.Clone(b.Stages), func(s inventory.BootStage) bool { return s.Stage == inventory.StageDown })
+			}
 			for i, stage := range b.Stages {
-				if stage.Stage == inventory.StageDown && !wasUp {
-					continue // switched off during the boot
-				}
 				e := api.Event{
 					Type: api.EventReport, Time: b.Start.Add(time.Duration(stage.After * float64(time.Second))),
 					Node: n.Name, MAC: n.MAC, Head: stage.Head, Stage: stage.Stage,

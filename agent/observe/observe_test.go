@@ -168,7 +168,8 @@ func TestEventsOfInventory(t *testing.T) {
 	}
 }
 
-// TestEndOfAnswers: only a node that has answered pings stops answering. The history has the same stage for each lpower off.
+// TestEndOfAnswers: only a node that has answered pings stops answering. The history has the same stage for each lpower off,
+// which must not hide the failure of a boot.
 func TestEndOfAnswers(t *testing.T) {
 	start := time.Now().Add(-time.Minute).UTC()
 	stages := func(names ...string) (all []inventory.BootStage) {
@@ -179,9 +180,9 @@ func TestEndOfAnswers(t *testing.T) {
 	}
 	o := testObserver(fixture(inventory.Status{Stage: inventory.StageRequest, Time: start.Add(10 * time.Second), Boots: []inventory.Boot{
 		{Start: start, Stages: stages(plan.StageSuccess, inventory.StageUp, inventory.StageDown)},
-		{Start: start.Add(10 * time.Second), Stages: stages(inventory.StageRequest, inventory.StageDown)},
+		{Start: start.Add(10 * time.Second), Failed: true, Message: "no image", Stages: stages(inventory.StageRequest, inventory.StageDown)},
 	}}))
-	want := "report node001 install.success\nup node001 \ndown node001 \nreport node001 boot.request"
+	want := "report node001 install.success\nup node001 \ndown node001 \nreport node001 boot.request failed: no image"
 	if got := text(o.Events(t.Context(), api.EventQuery{Node: "node001"})); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
