@@ -7,7 +7,7 @@ import (
 
 // TestRequest selects the version for a test.
 type TestRequest struct {
-	Version string `json:"version,omitempty" doc:"ID of the version; by default the newest version that no rollback has withdrawn"`
+	Version string `json:"version,omitempty" doc:"ID of the version; by default the newest version that is not rolled back"`
 	TestOptions
 }
 

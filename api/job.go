@@ -16,6 +16,7 @@ type BuildRequest struct {
 	Force    bool `json:"force,omitempty" doc:"also build from an image directory that lacks the changes of another head"`
 	Rebuild  bool `json:"rebuild,omitempty" doc:"build the initrds even if nothing that goes into them has changed"`
 	Verbose  bool `json:"verbose,omitempty" doc:"send the log of dracut also if the build succeeds"`
+	Promote  bool `json:"promote,omitempty" doc:"promote the version for all groups, without a canary"`
 
 	Comment string `json:"comment,omitempty" doc:"note about the version: one line of at most 200 characters"`
 

@@ -49,6 +49,10 @@ type OSImage struct {
 	Versions   []Version `json:"versions"`
 
 	Tests []inventory.TestResult `json:"tests,omitempty" doc:"last results of luna osimage test, the newest first"`
+
+	// These empty fields keep the hidden settings out of the JSON.
+	NoRolledBack string `json:"withdrawn,omitempty" hidden:"true"`
+	NoStaged     bool   `json:"staged,omitempty" hidden:"true"`
 }
 
 // Version is a built version of an osimage.
@@ -59,7 +63,8 @@ type Version struct {
 	UnpackedSize int64     `json:"unpacked_size" doc:"size on the node in bytes"`
 	KernVer      string    `json:"kernver" doc:"version of the kernel"`
 	Arch         string    `json:"arch,omitempty" doc:"architecture, such as amd64 or arm64; empty if it is unknown"`
-	State        string    `json:"state" enum:"replicating,ready,boots,withdrawn" doc:"replicating: not enough heads have a copy; ready: enough heads have a copy; boots: ready, and used for the next boot of nodes without a pin; withdrawn: only nodes with a pin boot the version"`
+	State        string    `json:"state" enum:"draft,promoted,pinned,failed,rolled-back" doc:"draft: never promoted; promoted: the version of a group, now or earlier; pinned: no group has it now, but a pin names it; failed: a canary has failed with it"`
+	Ready        bool      `json:"ready" doc:"enough heads have a copy, so that nodes can boot the version"`
 	Heads        []string  `json:"heads" doc:"heads with a verified copy"`
 	SHA256       string    `json:"sha256" doc:"SHA-256 of the archive with the root file system"`
 	OldInitrd    bool      `json:"old_initrd,omitempty" doc:"the initrd was copied from the image directory, or built by the first release of Luna 2"`
@@ -69,28 +74,20 @@ type Version struct {
 	Outdated     string    `json:"outdated,omitempty" doc:"hostlist of the running nodes whose target version is a different one"`
 	Serial       uint64    `json:"serial,omitempty" doc:"sequence number of the build; missing for a version of an earlier release"`
 	BuiltBy      string    `json:"packed_by,omitempty" doc:"head that has built the version; missing for a version of an earlier release"`
-	Result       string    `json:"result,omitempty" enum:"proven,failed" doc:"proven: a canary came back healthy with the version; failed: the version is the probable cause of a failure, in all groups or in some"`
-	FailedOn     string    `json:"failed_on,omitempty" doc:"hostlist of the nodes whose failures count against the version"`
-	LastGood     bool      `json:"last_good,omitempty" doc:"nodes boot this version in place of a newer one that has failed, so the heads keep it"`
+	Author       string    `json:"author,omitempty" doc:"who has built the version; missing for a version of an earlier release"`
+	FailedOn     string    `json:"failed_on,omitempty" doc:"hostlist of the canaries that have failed with the version"`
 
-	Draft          bool   `json:"draft,omitempty" doc:"the osimage is staged, and the version is ready and waits for its first promotion"`
-	Promoted       bool   `json:"promoted,omitempty" doc:"the osimage is staged, and the version has been promoted"`
 	PromotedGroups string `json:"promoted_groups,omitempty" doc:"hostlist of the groups whose promoted version this is now"`
 	Comment        string `json:"comment,omitempty" doc:"note that was given to the build"`
 }
 
-// Results of a Version.
-const (
-	VersionProven = "proven"
-	VersionFailed = "failed"
-)
-
 // States of a Version.
 const (
-	VersionReplicating = "replicating"
-	VersionReady       = "ready"
-	VersionBoots       = "boots"
-	VersionRolledBack  = "withdrawn"
+	VersionDraft      = "draft"
+	VersionPromoted   = "promoted"
+	VersionPinned     = "pinned"
+	VersionFailed     = "failed"
+	VersionRolledBack = "rolled-back"
 )
 
 // Credential is the access of a person or a program to the API.
@@ -162,7 +159,7 @@ type Node struct {
 	OSImage        string     `json:"osimage"`
 	OSImageVersion string     `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version; empty if it is unknown"`
 	Restored       bool       `json:"restored,omitempty" doc:"the node has not been installed since the restore of a backup. osimage_version is from the backup, and the node may run another version"`
-	TargetVersion  string     `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage, which is the promoted version of the group if the osimage is staged; empty if the node cannot boot a version"`
+	TargetVersion  string     `json:"wanted_version" doc:"version for the next installation: the pin of the node or its group, or else the version of its turn in a rollout, or else the promoted version of its group"`
 	Settings       string     `json:"settings,omitempty" enum:"current,sync,restart,reinstall,unknown,unchecked" doc:"what brings the settings of the running system up to date. current: nothing; sync: luna node sync; restart: luna node redeploy --settings; reinstall: luna node reinstall; unknown: the heads have no record of the boot; unchecked: no restart, and the templates were too slow for a comparison of the files. Missing if the node runs no system of Luna"`
 	Status         *Status    `json:"status"`
 	Disks          *NodeDisks `json:"disks,omitempty" doc:"only if the group has root=disk or a disk layout"`

@@ -37,6 +37,7 @@ type Deployment struct {
 	HostKeys   []string         `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
 	ImageKeys  bool             `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage"`
 	Standing   *canary.Standing `json:"standing,omitempty" doc:"results of earlier rollouts"`
+	IsAdmin    bool             `json:"admin,omitempty" doc:"the caller may try a draft"`
 
 	Interfaces *filesync.Interfaces `json:"interfaces,omitempty" doc:"to compare with those of the node; missing if there is nothing to compare"`
 }
@@ -56,8 +57,10 @@ type Restart struct {
 }
 
 // Deployments describes the selected nodes for a redeployment. With kexec, the caller needs the role for [Client.Kexec].
-func (c *Client) Deployments(ctx context.Context, nodes string, kexec bool) ([]Deployment, error) {
-	return fetch[[]Deployment](ctx, c, "GET", p("/v1/nodes/%s/deployment", nodes)+"?kexec="+strconv.FormatBool(kexec), nil)
+func (c *Client) Deployments(ctx context.Context, nodes string, kexec bool, drafts canary.Drafts) ([]Deployment, error) {
+	text, _ := json.Marshal(drafts) //nolint:errchkjson // a map of texts
+	query := url.Values{"kexec": {strconv.FormatBool(kexec)}, "drafts": {string(text)}}
+	return fetch[[]Deployment](ctx, c, "GET", p("/v1/nodes/%s/deployment", nodes)+"?"+query.Encode(), nil)
 }
 
 // Kexec returns the kernel command line and the boot token of a node.
@@ -82,19 +85,6 @@ func (c *Client) BootFile(ctx context.Context, version, file, card string) ([]by
 		return nil, inventory.Errorf(inventory.KindUnavailable, "", "", "the answer of %s broke off: %v", c.Base, err)
 	}
 	return content, nil
-}
-
-// DeploymentsFor is [Client.Deployments] for a rollout, which restarts a node only with a turn, and aims at its own versions.
-func (c *Client) DeploymentsFor(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]Deployment, error) {
-	query := url.Values{"turns": {"true"}, "kexec": {strconv.FormatBool(kexec)}}
-	if aim.Drafts || aim.Kept != nil {
-		text, err := json.Marshal(aim)
-		if err != nil {
-			return nil, err
-		}
-		query.Set("aim", string(text))
-	}
-	return fetch[[]Deployment](ctx, c, "GET", p("/v1/nodes/%s/deployment", nodes)+"?"+query.Encode(), nil)
 }
 
 // Turns records the results of a rollout, and asks which nodes may restart.

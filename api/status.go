@@ -117,7 +117,7 @@ type ImageStatus struct {
 	Missing  []string `json:"missing" doc:"heads without a copy of the version"`
 	Replicas int      `json:"replicas" doc:"required number of copies"`
 	Outdated []string `json:"outdated,omitempty" doc:"nodes that run a version of the osimage, and whose target version is a different one"`
-	Draft    string   `json:"draft,omitempty" doc:"newest version of a staged osimage, if no group has it yet"`
+	Draft    string   `json:"draft,omitempty" doc:"newest version, if no group has it yet"`
 }
 
 // NodeCounts has the number of nodes in each state: see NodeState.

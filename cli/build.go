@@ -31,10 +31,13 @@ func osimageBuild(a *app) *cobra.Command {
 	c := named(&cobra.Command{
 		Use:     "build NAME",
 		Aliases: []string{"pack"},
-		Short:   "Build a new version from the image directory (also: pack)",
+		Short:   "Build a new version from the image directory (pack also promotes it)",
 		Long: `Build a new version from the directory of an osimage on the answering head. The command
-waits until enough heads have a copy and nodes can boot the version. Until then, nodes
-boot the previous version. If the osimage is staged, they also wait for its promotion.
+waits until enough heads have a copy.
+
+The version is a draft, which nodes do not boot until luna node redeploy %GROUP has tried it.
+With --promote, all groups get it at once. So they do with luna osimage pack, as in Luna 1.2,
+while no node has come up with the osimage, and if the heads have lost its promoted versions.
 
 The head builds an initrd again only if something that goes into it has changed, and
 names the reason. So a build after a small change takes seconds.
@@ -54,6 +57,9 @@ has built that version, the command publishes nothing without --force.`,
 			if r.Test, err = test.request(a, s); err != nil {
 				return err
 			}
+			if !s.given("promote") {
+				r.Promote = s.cmd.CalledAs() == "pack"
+			}
 			if r.CopyBoot {
 				s.warn("the initrd is copied from the image directory: nodes can install only if the initrd starts the installer of Luna")
 			}
@@ -68,7 +74,7 @@ has built that version, the command publishes nothing without --force.`,
 				err = waitReplicated(ctx, s, version)
 			}
 			fmt.Fprintln(s.stdout(), version)
-			s.hint("`luna osimage versions %s` lists the versions, and `luna node redeploy` updates running nodes", s.name)
+			s.hint("`luna osimage versions %s` lists the versions, and `luna node redeploy %%GROUP` updates running nodes", s.name)
 			return err
 		})),
 	})
@@ -78,11 +84,12 @@ has built that version, the command publishes nothing without --force.`,
 	f.BoolVarP(&r.CopyBoot, "copy_boot", "c", false, "copy the initrd from the image directory instead of building an initrd")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
 	f.BoolVar(&r.Force, "force", false, "also build from an image directory that lacks the changes of another head")
+	f.BoolVar(&r.Promote, "promote", false, "promote the version for all groups, without a canary; the default for pack")
 	f.BoolVar(&r.Rebuild, "rebuild", false, "build the initrds even if they are up to date")
 	f.BoolVarP(&r.Verbose, "verbose", "v", false, "print the log of dracut also if the build succeeds")
 	f.StringVar(&r.Comment, "comment", "", "note about the version: one line of at most 200 characters")
 	test.declareOptional(c)
-	syntax12.Modern(c, "wait", "force", "rebuild", "verbose", "comment")
+	syntax12.Modern(c, "wait", "force", "promote", "rebuild", "verbose", "comment")
 	c.MarkFlagsMutuallyExclusive("image", "boot")
 	c.MarkFlagsMutuallyExclusive("rebuild", "image")
 	c.MarkFlagsMutuallyExclusive("rebuild", "copy_boot")
@@ -132,12 +139,12 @@ func replicationState(ctx context.Context, s *session, version string) (string, 
 			hold++
 		}
 	}
+	needed := max(1, min(cluster.Replicas, hold))
 	for _, v := range o.Versions {
-		if v.ID == version && v.State != api.VersionReplicating {
+		if v.ID == version && (v.Ready || len(v.Heads) >= needed) {
 			return "", nil
 		}
 		if v.ID == version {
-			needed := max(1, min(cluster.Replicas, hold))
 			state := fmt.Sprintf("held by %d of %s", len(v.Heads), plural.Count(needed, "required head", "required heads"))
 			return state + warningsAbout(version, heads), nil
 		}

@@ -26,9 +26,10 @@ failed change reaches no further node without --overrule.
 Current nodes do not restart, so repeat the command after an interruption. They must be
 healthy, too. The command does not wait for jobs: with Slurm, see luna node slurm-reboot.
 
-If the osimage is staged, the command tries its newest build, and a healthy canary promotes
-it for its group. The command keeps the version with which it began: a later build does not
-change it, and a rollback stops it.
+Nodes get the version that is promoted for their group. Only an administrator tries a draft:
+with --version, or the newest build by naming its group with %, without --settings and
+--promoted. A healthy canary promotes the draft for its group. The command stops if a group
+gets another version meanwhile, as by a rollback.
 
 A node is reset through its BMC. Without a BMC, it reboots over SSH. With --kexec, the
 node gets its kernel over SSH, and skips its firmware. If this fails, or if the node
@@ -43,8 +44,8 @@ the default for nodes with a preserved file system, root=disk or localboot, and
 A node is back when it is installed, and its new system answers pings or SSH. If
 the old system answered SSH or admitted root, the new system must do so, too. The
 installer must report no new problem, and the node must pass --check. A failed canary, or
-more failed nodes than --max-failures, stop the command. If the version is the probable
-cause, the command prints the commands for the rollback. Broken nodes go last, and their
+more failed nodes than --max-failures, stop the command. If the version was new to the
+node, the command prints the commands for the rollback. Broken nodes go last, and their
 failures do not count against a change. Nodes in maintenance are skipped, unless NAME is
 only such a node.
 
@@ -77,14 +78,15 @@ func nodeRedeploy(a *app) *cobra.Command {
 		}),
 	}
 	o.out.list(named(c))
-	o.declare(c, false)
+	o.declare(c)
 	f := c.Flags()
 	f.IntVar(&o.Batch, "batch", rollout.DefaultBatch, "number of nodes that restart together; 0 means all nodes")
 	f.IntVar(&o.MaxFailures, "max-failures", 0, "number of failed nodes after which the command still continues")
 	f.BoolVar(&o.Settings, "settings", false, "also restart running nodes whose settings need a restart, or are unknown")
 	f.BoolVar(&o.Force, "force", false, "also restart nodes that are current, are off, have never booted, or boot from their disk")
 	f.BoolVar(&o.Overrule, "overrule", false, "forget the failures of the nodes and of their canaries first; needs the role admin")
-	f.StringVar(&o.Version, "version", "", "draft of a staged osimage to try in place of the newest one; the first digits are enough")
+	f.StringVar(&o.Version, "version", "", "draft to try; the first digits are enough; needs the role admin")
+	f.BoolVar(&o.Promoted, "promoted", false, "try no draft, although NAME is a whole group")
 	c.MarkFlagsMutuallyExclusive("version", "promoted")
 	return c
 }
@@ -114,9 +116,8 @@ const (
 )
 
 // declare adds the options that luna node slurm-reboot has, too.
-func (o *redeploying) declare(c *cobra.Command, staysPromoted bool) {
+func (o *redeploying) declare(c *cobra.Command) {
 	f := c.Flags()
-	f.BoolVar(&o.Promoted, "promoted", staysPromoted, "stay on the promoted version of a staged osimage, and try no draft")
 	f.BoolVar(&o.Kexec, "kexec", false, "start the new kernel over SSH, without the firmware; needs the role admin")
 	f.IntVar(&o.Canaries, "canary", 1, "number of nodes that try each version first")
 	f.DurationVar(&o.Timeout, "timeout", rollout.DefaultTimeout, "timeout for each boot of a node; 0 means no timeout")

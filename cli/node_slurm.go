@@ -20,7 +20,7 @@ const aboutSlurmReboot = `Redeploy the nodes that Slurm has passed to its Reboot
 The service luna-slurm-reboot runs this command on the Slurm controller, with the OPTIONS
 in /etc/luna/slurm-reboot.conf. The command ends when it has no work.
 
-Nodes of a staged osimage get its promoted version. With --promoted=false, they try its newest build.
+Nodes get the promoted version. To try a draft, run luna node redeploy NODE --version ID on an idle node.
 
 Nodes shut down first as in luna node redeploy: see --clean. Before the reset of a node that has
 not shut down after --shutdown-timeout, the command asks Slurm again.
@@ -59,7 +59,7 @@ func nodeSlurmReboot(a *app) *cobra.Command {
 			return o.serveSlurm(cmd.Context(), a, s, pipe)
 		},
 	}
-	o.declare(c, true)
+	o.declare(c)
 	c.Flags().StringVar(&path, "pipe", "/run/luna-slurm-reboot", "named pipe to which the RebootProgram writes")
 	return c
 }

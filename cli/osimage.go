@@ -72,15 +72,14 @@ func osimageVersions(a *app) *cobra.Command {
 		Short: "List the versions of an osimage",
 		Long: `List the versions of an osimage, the newest first, with the nodes that run them. To pin a
 group or a node to a version, set its key version. A version has one of these states:
-  replicating   not enough heads have a copy yet
-  ready         enough heads have a copy
-  draft         the osimage is staged, and the version waits for its promotion
-  boots         nodes boot this version, unless they are pinned to another
-  failed        the version has failed on its canaries
+  draft         it waits for a canary, or for luna osimage promote
+  promoted      groups boot it, or did so before
+  pinned        no group has it now, but a pin names it
+  failed        a canary has failed with it
   rolled back   luna osimage rollback has taken it out of use
 
-Each build deletes old versions. The heads keep the newest three, the last two that were
-proven or promoted, and all that are pinned or running.`,
+Each build deletes old versions. The heads keep the newest three, the last three of each
+group, and all that are pinned or running.`,
 		Example: "  luna osimage versions compute",
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			o, err := s.OSImage(ctx, s.name)
@@ -187,12 +186,11 @@ func osimageSet(a *app) *cobra.Command {
 		Use:   "set NAME KEY=VALUE...",
 		Short: "Change the settings of osimages",
 		Long: `Change the settings of osimages. Nodes use new kernel options at their next boot, and
-keep_identity at their next installation, and staged takes effect at once. All other settings need
+keep_identity at their next installation. All other settings need
 luna osimage build. Every kernel version is accepted, because kernels can be built by hand.
 ` + aboutAssignments("osimage"),
 		Example: `  luna osimage set compute kernopts='console=ttyS0,115200 console=tty0'
   luna osimage set compute kernopts+=nomodeset
-  luna osimage set compute staged=yes
   luna osimage set compute grab_exclude_list=@list`,
 	}, "osimage", "", func(_ context.Context, _ *session, ch *fieldChanges) error { return a.setImageDirPath(ch) })
 }

@@ -9,13 +9,13 @@ import (
 func osimagePromote(a *app) *cobra.Command {
 	c := named(&cobra.Command{
 		Use:   "promote NAME [VERSION]",
-		Short: "Let all groups boot a version of a staged osimage",
-		Long: `Promote a version of a staged osimage for all groups, without a canary. Each node gets it at
+		Short: "Let all groups boot a version of an osimage",
+		Long: `Promote a version of an osimage for all groups, without a canary. Each node gets it at
 its next installation, unless it is pinned. VERSION is the newest build by default, and the
 first digits of its ID are enough. luna undo reverts a promotion.
 
-With staged=yes, nodes boot only promoted versions. luna node redeploy promotes the newest
-build for a group when its canary is healthy, so you need this command only to skip that test.`,
+luna node redeploy %GROUP promotes the newest build for a group when its canary is healthy,
+so you need this command only to skip that test, or to take a rollback back.`,
 		Example: `  luna osimage promote compute
   luna osimage promote compute 5f0c2a9b`,
 	})

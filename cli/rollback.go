@@ -13,14 +13,13 @@ func osimageRollback(a *app) *cobra.Command {
 	c := named(&cobra.Command{
 		Use:   "rollback NAME",
 		Short: "Let the nodes boot the previous version of an osimage",
-		Long: `Roll back the newest version. At its next installation, each node gets the newest earlier
-version that has run, or else the previous one. The command skips versions that have failed
-on their canaries. If the osimage is staged, it also rolls back the drafts that no node has
-tried. Groups and nodes with the field version keep their version. The image directory does
-not change, and the next build of a changed directory takes effect as usual.
+		Long: `Take back the last promotion. The groups that have this version return to their previous one,
+which each node gets at its next installation, unless it is pinned. If a draft has failed on
+its canary since that promotion, the command rolls back only this draft. Other drafts and the
+image directory do not change.
 
-With --to, roll back all versions that are newer than VERSION. VERSION can be a rolled-back
-version, and the first digits of its ID are enough. luna undo reverts a rollback.`,
+With --to, roll back all versions after VERSION, drafts included, and give VERSION to the groups
+that lose theirs. The first digits of its ID are enough. luna undo reverts a rollback.`,
 		Example: `  luna osimage rollback compute
   luna osimage rollback compute --to 5f0c2a9b`,
 		RunE: a.do(func(ctx context.Context, s *session) error {
@@ -29,7 +28,7 @@ version, and the first digits of its ID are enough. luna undo reverts a rollback
 			}
 			w, err := s.Rollback(ctx, s.name, to)
 			if err == nil && w.Entry == 0 && !s.DryRun {
-				s.note("nothing was changed: nodes already boot this version")
+				s.note("nothing was changed: the osimage has no later version")
 			}
 			return s.done(w, err)
 		}),

@@ -77,7 +77,7 @@ func surveyNodes(ctx context.Context, s *session) {
 	if err != nil || !slices.ContainsFunc(states, mayRun) { // a deployment costs the head a look at the whole group
 		return
 	}
-	nodes, err := head.Deployments(ctx, s.name, false)
+	nodes, err := head.Deployments(ctx, s.name, false, nil)
 	if err != nil {
 		return
 	}

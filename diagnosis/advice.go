@@ -8,7 +8,6 @@ import (
 	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory/hostlist"
-	"github.com/clustervision/luna/rollout/canary"
 )
 
 // Short names for the tables of the rules.
@@ -42,7 +41,6 @@ func (n *node) erasedBy(r finding.Advice) string {
 // adapt returns the command that has the effect of a remedy on the node.
 func (n *node) adapt(r finding.Advice, nodes string) finding.Advice {
 	r.Command = strings.TrimSpace(r.Command) // without options
-	r.Command += n.site.spareDrafts(r, n.Name)
 	switch {
 	case r.Has(startsService) && n.LocalBoot: // localboot has priority over service
 		r.Command += " localboot=no"
@@ -52,14 +50,6 @@ func (n *node) adapt(r finding.Advice, nodes string) finding.Advice {
 		return try(reinstall+nodes, r.Effect, reinstalls)
 	}
 	return r
-}
-
-// spareDrafts returns the option that keeps a redeployment from trying a draft that has nothing to do with the finding, or "".
-func (s *site) spareDrafts(r finding.Advice, nodes ...string) string {
-	if !strings.HasPrefix(r.Command, "luna node redeploy ") || strings.Contains(r.Command, "--promoted") {
-		return ""
-	}
-	return canary.SpareDrafts(s.Inventory, nodes)
 }
 
 // advise returns the commands that work for the node, which stands for the nodes of a hostlist. A command that can erase a disk

@@ -401,7 +401,7 @@ var furtherRules = []rule{
 		},
 	},
 	{
-		name: "missing-interface", further: true, node: lacksCard, fields: "group interfaces osimage version withdrawn kernopts",
+		name: "missing-interface", further: true, node: lacksCard, fields: "group interfaces osimage version kernopts",
 		heading: "a configured interface is missing",
 		cause:   "{problem}. The card has another name, has failed, or has no driver in the osimage",
 		remedies: remedies{

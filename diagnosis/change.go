@@ -30,7 +30,7 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) (reverts remedies) 
 			f.Evidence = append(f.Evidence, fmt.Sprintf("the node has booted version %s, and version %s before", version, before))
 		}
 		if !isPinned(n) && (n.isUpgrade(o) || slices.ContainsFunc(effects, isBuild)) {
-			back = rollback(n, o)
+			back = rollback(n)
 		}
 	}
 	if o.others > 0 && slices.Contains(fields, outdated.Build) {
@@ -62,7 +62,7 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) (reverts remedies) 
 // othersEvidence says that other nodes run the version of a bad boot.
 func (n *node) othersEvidence(o onset, effects []outdated.Edit) string {
 	text := plural.Count(o.others, "other node runs", "other nodes run") + " version " + o.bad.Version
-	isMachine := n.isRejected() && n.lastFailure().Suspect == inventory.SuspectMachine
+	isMachine := n.isRejected() && n.lastFailure().Change == ""
 	if isMachine || len(effects) == 0 {
 		return text + ": suspect the machine"
 	}

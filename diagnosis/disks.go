@@ -18,7 +18,7 @@ const (
 // diskRules explain an installer that does not write to its disk layout. The message of the installer names the option that helps.
 var diskRules = []rule{
 	{
-		name: "disks-without-tools", fields: diskFields + " osimage version withdrawn", node: beforeInstaller(lacksDiskTools),
+		name: "disks-without-tools", fields: diskFields + " osimage version", node: beforeInstaller(lacksDiskTools),
 		heading: "the image lacks tools for the disk layout",
 		cause:   "osimage {image} lacks tools for the disk layout",
 		remedies: remedies{

@@ -15,7 +15,7 @@ var installerRules = []rule{{
 		try("lpower {nodes} reset", "start the installer of this release. Otherwise the machine restarts by itself within ten minutes", restarts, needsBMC),
 	},
 }, {
-	name: "other-architecture", fields: "group mac osimage version withdrawn", node: hasOtherArchitecture,
+	name: "other-architecture", fields: "group mac osimage version", node: hasOtherArchitecture,
 	heading: "the image is for another architecture",
 	cause:   "the machine has the architecture {machine}, and osimage {image} is for {arch}",
 	remedies: remedies{

@@ -51,7 +51,7 @@ func Notes(f Facts) (notes []api.Finding) {
 	site := &site{Facts: f, restarts: erasure.RestartsIn(f.Inventory)}
 	isSelected := lists.Set(f.Selected)
 	settings := outdated.Compare(f.Inventory)
-	trials := canary.NewView(f.Inventory, f.Now)
+	trials := canary.NewView(f.Inventory, f.Now, nil)
 	hasFailed := func(w canary.Warning) bool { return w.OfSettings }
 	byNeed := map[outdated.Need][]string{}
 	for _, s := range f.States {
@@ -75,9 +75,6 @@ func Notes(f Facts) (notes []api.Finding) {
 		hostlist.Sort(nodes)
 		m := because().with("nodes", hostlist.Compress(nodes))
 		advice := m.values.Remedies(note.remedies)
-		for i, r := range advice {
-			advice[i].Command += site.spareDrafts(r, nodes...)
-		}
 		notes = append(notes, api.Finding{
 			Rule: note.rule, Note: true, Nodes: nodes, Others: []string{}, State: state.Up, Problem: note.problem, Cause: note.cause,
 			Evidence: changedSince(f, nodes[0]), Remedies: published(site.withErasures(advice, nodes)),
@@ -125,7 +122,7 @@ func changedSince(f Facts, name string) []string {
 
 // failedChangeNotes returns the warnings of the status about the groups of the selected nodes. Without a selection, Explain has them.
 func (s *site) failedChangeNotes() (notes []api.Finding) {
-	view := canary.NewView(s.Inventory, s.Now)
+	view := canary.NewView(s.Inventory, s.Now, nil)
 	var texts []string
 	for _, name := range s.Selected {
 		n, exists := s.Inventory.Node(name)

@@ -29,7 +29,7 @@ func lacksSetup(n *node) *match {
 			m.fields += " files vars"
 		}
 		if p.Kind != problem.Template { // the node needs owners and directories
-			m.fields += " accounts osimage version withdrawn"
+			m.fields += " accounts osimage version"
 		}
 	}
 	return m
@@ -44,7 +44,7 @@ func hasProblems(n *node) *match {
 	m, all := n.problems(func(k problem.Kind) bool { return !k.IsOfSetup() && k != problem.Card })
 	for _, p := range all {
 		if script, _ := p.Command(); script != "" {
-			m.fields += " osimage version withdrawn " + script
+			m.fields += " osimage version " + script
 		}
 	}
 	if m != nil && m.fields == "" {

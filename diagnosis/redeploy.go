@@ -80,11 +80,10 @@ func runsFailedChange(n *node) *match {
 // so or has proven the version, or if they have come up in the same group, and the node has not.
 func (n *node) othersRunning(version string) (count int) {
 	inv := n.site.Inventory
-	if version == "" || inv.Proof(version).HasFailed(n.Group) {
+	if version == "" || canary.HasFailed(inv.Proof(version), n.Group) {
 		return 0
 	}
-	suspect := n.lastFailure().Suspect
-	isAcquitted := n.isRejected() && (suspect == inventory.SuspectMachine || suspect == inventory.SuspectSettings)
+	isAcquitted := n.isRejected() && n.lastFailure().Change != inventory.ChangesVersion
 	isProven := len(n.boots) > 0 && n.hasProvenVersion(n.boots[len(n.boots)-1])
 	if !isAcquitted && !isProven && n.hasStarted() {
 		return 0

@@ -57,7 +57,7 @@ type match struct {
 
 // Settings that determine the same part of a boot: see rule.fields.
 const (
-	scriptFields   = "group osimage version withdrawn root prescript partscript postscript"
+	scriptFields   = "group osimage version root prescript partscript postscript"
 	setupFields    = "files accounts vars"
 	softwareFields = scriptFields + " " + setupFields + " interfaces kernver kernopts kernmodules dracutmodules"
 	networkFields  = "group interfaces network gateway mtu"

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	signedFields = "group osimage version withdrawn kernver secureboot"
+	signedFields = "group osimage version kernver secureboot"
 	// shimRounds is the number of times that iPXE reads the shim of a version before the signature counts as refused.
 	shimRounds = 3
 )

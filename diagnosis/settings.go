@@ -41,8 +41,7 @@ var settingRules = []rule{
 	about(finding.NoDHCPHead, rule{node: beforeInstaller(lacksHolder)}),
 	wrongPin(finding.WrongNodePin, "node"),
 	wrongPin(finding.WrongGroupPin, "group"),
-	about(finding.AllRolledBack, rule{fields: "group osimage version withdrawn", node: beforeInstaller(lacksAllowedVersion)}),
-	about(finding.NotPromoted, rule{fields: "group osimage version withdrawn", node: beforeInstaller(lacksPromotion)}),
+	about(finding.NotPromoted, rule{fields: "group osimage version", node: beforeInstaller(lacksPromotion)}),
 	about(finding.ImageNotBuilt, rule{fields: "group osimage", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(false) })}),
 	{
 		name: "image-not-replicated", fields: "group osimage replicas", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(true) }),

@@ -5,7 +5,6 @@ import (
 
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
 	"github.com/clustervision/luna/rollout/outdated"
@@ -31,30 +30,18 @@ func wrongPin(k *finding.Kind, object string) rule {
 	})})
 }
 
-func lacksAllowedVersion(n *node) *match {
-	if n.image == nil || n.staysLocal || isPinned(n) {
-		return nil
-	}
-	versions := n.site.Inventory.SortedVersions(n.image.ID)
-	if len(versions) == 0 || slices.ContainsFunc(versions, func(v *inventory.ImageVersion) bool { return !n.image.IsRolledBack(v.ID) }) {
-		return nil
-	}
-	return because()
-}
-
 func lacksPromotion(n *node) *match {
 	if n.image == nil || n.staysLocal || isPinned(n) {
 		return nil
 	}
-	_, hasVersion := n.site.Inventory.NewestVersion(n.image.ID)
-	if _, err := n.site.Inventory.TargetVersion(n.group, n.Node); err == nil || !hasVersion {
+	if _, err := n.site.Inventory.TargetVersion(n.group, n.Node); err == nil || !n.site.Inventory.HasReadyVersion(n.image.ID) {
 		return nil
 	}
 	return because()
 }
 
 // versionFields are the settings that have an effect only through the version of a boot.
-var versionFields = []string{outdated.Build, "version", "withdrawn", "kernver", "dracutmodules"}
+var versionFields = []string{outdated.Build, "version", "kernver", "dracutmodules"}
 
 func isBuild(e outdated.Edit) bool { return e.Field == outdated.Build }
 
@@ -85,7 +72,7 @@ func (n *node) withoutOtherVersions(effects []outdated.Edit, o onset) []outdated
 func (n *node) mayGet(id string) bool {
 	inv := n.site.Inventory
 	v, exists := inv.Version(id)
-	isDraft := n.image.Staged && (!exists || inv.IsDraft(v, n.Group))
+	isDraft := !exists || inv.IsDraft(v, n.group)
 	return !n.image.IsRolledBack(id) && (!isDraft || inv.Attempt(n.ID).System.Version == id)
 }
 
@@ -123,7 +110,7 @@ func (n *node) isRefusedRollback(command string) bool {
 	if n.image == nil || command != "luna osimage rollback "+n.image.Name {
 		return false
 	}
-	_, err := inventory.RollbackOf(n.site.Inventory, n.image.Name, "")
+	_, err := canary.RollbackOf(n.site.Inventory, n.image, "")
 	return err != nil
 }
 
@@ -136,40 +123,16 @@ func (n *node) installing(redeploy finding.Advice) remedies {
 }
 
 // rollback returns the commands against a problem that has begun with a build.
-func rollback(n *node, o onset) remedies {
-	inv := n.site.Inventory
-	if n.state.Outdated { // after a rollback or a further build
-		effect := "install version " + n.state.Target + ", which has replaced the version with the problem"
+func rollback(n *node) remedies {
+	if n.state.Outdated { // the version was a draft, or has been replaced
+		effect := "install version " + n.state.Target + " in place of the version with the problem"
 		if n.state.State == state.Up {
 			return n.installing(try("luna node redeploy {nodes}", effect, restarts))
 		}
 		return remedies{try("lpower {nodes} reset", effect, restarts, needsBMC)}
 	}
-	if v, exists := inv.Version(o.bad.Version); exists && inv.IsDraft(v, n.Group) { // a rollback could take a version from other nodes
-		return n.installing(try("luna node redeploy {nodes} --promoted", "leave the draft, and install the promoted version", restarts))
-	}
-	if p := inv.Proof(o.bad.Version); p.HasFailed(n.Group) && !p.HasFailed(0) {
-		return nil // the version works in other groups, so the warning about it advises a pin
-	}
-	if command := canary.Rollback(inv, n.group, n.Node); n.image.Staged && command != "" {
+	if command := canary.Rollback(n.site.Inventory, n.group, n.Node); command != "" {
 		return remedies{try(command, "let the nodes boot the version that was promoted for them before", ofImage)}
 	}
-	r, err := inventory.RollbackOf(inv, n.image.Name, "")
-	if err != nil || n.image.Staged {
-		return nil
-	}
-	command := "luna osimage rollback " + n.image.Name
-	// The previous version may have the problem too.
-	for _, b := range slices.Backward(n.boots) {
-		isGood := o.worked[b.Version] || o.from.IsZero() && history.Reached(b, inventory.StageUp)
-		if b.Version == "" || b.Version == r.RolledBack[0] || !isGood || n.image.IsRolledBack(b.Version) {
-			continue
-		}
-		if good, err := inventory.RollbackOf(inv, n.image.Name, b.Version); err == nil && good.To != r.To {
-			r = good
-			command += " --to " + b.Version
-		}
-		break
-	}
-	return remedies{try(command, "let all nodes of the osimage boot the earlier version "+r.To.ID, ofImage)}
+	return nil
 }

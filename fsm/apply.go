@@ -38,8 +38,10 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 		return nil, deleteVersion(tx, c)
 	case inventory.PromoteVersion:
 		return nil, promoteVersion(tx, c)
+	case inventory.RollBack:
+		return nil, rollBack(tx, c)
 	case inventory.PublishVersion:
-		return nil, publishVersion(tx, c)
+		return nil, publishVersion(tx, c, e.By)
 	case inventory.RecordHolder:
 		return nil, recordHolder(tx, c)
 	case inventory.RecordStatus:

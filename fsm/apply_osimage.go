@@ -50,7 +50,7 @@ func checkPathFree(tx *inventory.Tx, name, path string) error {
 	return nil
 }
 
-func publishVersion(tx *inventory.Tx, c inventory.PublishVersion) error {
+func publishVersion(tx *inventory.Tx, c inventory.PublishVersion, author string) error {
 	o, ok := tx.OSImage(c.OSImage)
 	if !ok {
 		return inventory.NotFound("osimage", c.OSImage)
@@ -78,9 +78,18 @@ func publishVersion(tx *inventory.Tx, c inventory.PublishVersion) error {
 		v.Serial = inventory.NextSerial(&tx.Inventory, o, v.ID)
 		v.BuiltBy = head.Name
 	}
-	putVersion(tx, &v)
-	promoteFirstBuild(tx, o)
-	noteVersionsThatRan(tx)
+	if predates(tx, formatGroupVersions) {
+		putVersion(tx, &v)
+		followBuild11(tx, o)
+	} else {
+		v.Author = author
+		v.InUse = slices.ContainsFunc(tx.SortedVersions(o.ID), func(old *inventory.ImageVersion) bool { return old.InUse })
+		isWanted := c.Promote || !v.InUse || !holdsPromoted(tx, o)
+		putVersion(tx, &v)
+		if isWanted && !o.IsRolledBack(v.ID) {
+			promoteForAll(tx, o, &v)
+		}
+	}
 	deleteOldVersions(tx, o)
 	return nil
 }

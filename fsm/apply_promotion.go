@@ -3,118 +3,214 @@ package fsm
 import (
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/clustervision/luna/inventory"
 )
 
-// This file has the events that promote a version of a staged osimage.
+// This file has the events that change the version of a group. The osimage has a history too, with which new groups begin.
+
+// withNewGroup returns the owners of all histories of an osimage.
+func withNewGroup(tx *inventory.Tx, image inventory.ID) []*inventory.Group {
+	o, _ := tx.OSImageByID(image)
+	return append(tx.GroupsOf(image), o.NewGroup())
+}
+
+// editHistories replaces all histories of an osimage. The group with the ID 0 stands for the osimage.
+func editHistories(tx *inventory.Tx, o *inventory.OSImage, edit func(*inventory.Group) inventory.Promotions) {
+	for _, old := range withNewGroup(tx, o.ID) {
+		g := *old
+		g.Promoted = edit(old)
+		switch {
+		case slices.Equal(g.Promoted, old.Promoted):
+		case g.ID != 0:
+			tx.Put(&g)
+		default:
+			now, _ := tx.OSImageByID(o.ID)
+			image := *now
+			image.Promoted = g.Promoted
+			tx.Put(&image)
+		}
+	}
+}
+
+func promoteForAll(tx *inventory.Tx, o *inventory.OSImage, v *inventory.ImageVersion) {
+	editHistories(tx, o, func(g *inventory.Group) inventory.Promotions { return tx.After(g, v) })
+}
+
+// holdsPromoted reports whether a head has a version that was promoted for any group.
+func holdsPromoted(tx *inventory.Tx, o *inventory.OSImage) bool {
+	return slices.ContainsFunc(tx.Promotions(o.NewGroup()), func(p inventory.Promotion) bool {
+		v, _ := tx.Version(p.Version)
+		return len(v.Holders) > 0
+	})
+}
+
+// markInUse records that a node has come up with a version, so that later builds of its osimage are drafts.
+func markInUse(tx *inventory.Tx, version string) {
+	if old, exists := tx.Version(version); exists && !old.InUse {
+		v := *old
+		v.InUse = true
+		tx.Put(&v)
+	}
+}
+
+// readyVersion returns a version that the nodes of an osimage can boot.
+func readyVersion(tx *inventory.Tx, o *inventory.OSImage, id string) (*inventory.ImageVersion, error) {
+	v, exists := tx.Version(id)
+	if !exists || v.Image != o.ID {
+		return nil, inventory.Errorf(inventory.KindNotFound, "version", id, "osimage '%[1]s' has no version '%.40[2]s': `luna osimage versions %[1]s` lists the versions", o.Name, id)
+	}
+	if !v.Ready {
+		return nil, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "version %s cannot be booted yet: %d of %d heads have fetched it", v.ID, len(v.Holders), tx.Replicas())
+	}
+	return v, nil
+}
+
+// markRolledBack marks versions of an osimage as rolled back, and removes the mark of one.
+func markRolledBack(tx *inventory.Tx, o inventory.OSImage, versions []string, but string) {
+	ids := slices.DeleteFunc(strings.Split(o.RolledBack, ","), func(id string) bool { return id == "" || id == but || slices.Contains(versions, id) })
+	o.RolledBack = strings.Join(append(ids, versions...), ",")
+	tx.Put(&o)
+}
 
 func promoteVersion(tx *inventory.Tx, c inventory.PromoteVersion) error {
-	old, ok := tx.OSImage(c.OSImage)
+	o, ok := tx.OSImage(c.OSImage)
 	if !ok {
 		return inventory.NotFound("osimage", c.OSImage)
 	}
-	o := *old
-	set(&o.RolledBack, c.RolledBack)
-	refuse := func(format string, args ...any) error {
-		return inventory.Errorf(inventory.KindRefused, "osimage", o.Name, format, args...)
+	if predates(tx, formatGroupVersions) {
+		return promoteVersion11(tx, *o, c)
 	}
-	v, exists := tx.Version(c.Version)
+	v, err := readyVersion(tx, o, c.Version)
+	if err != nil {
+		return err
+	}
+	markRolledBack(tx, *o, nil, v.ID)
+	promoteForAll(tx, o, v)
+	return nil
+}
+
+// promoteAfterCanary promotes a version for one group, unless a rollback or a newer promotion has come first.
+func promoteAfterCanary(tx *inventory.Tx, p inventory.GroupVersion) {
+	v, hasVersion := tx.Version(p.Version)
+	group, hasGroup := tx.GroupByID(p.Group)
 	switch {
-	case !o.Staged:
-		return refuse("osimage '%[1]s' is not staged, so nodes boot each build at once. To change that: luna osimage set %[1]s staged=yes", o.Name)
-	case !exists || v.Image != o.ID:
-		return inventory.Errorf(inventory.KindNotFound, "version", c.Version, "osimage '%[1]s' has no version '%.40[2]s': `luna osimage versions %[1]s` lists the versions", o.Name, c.Version)
-	case o.IsRolledBack(v.ID):
-		return refuse("version %[2]s is rolled back. To use it again, first run: luna osimage rollback %[1]s --to %[2]s", o.Name, v.ID)
-	case !v.Ready:
-		return refuse("version %s cannot be booted yet: %d of %d heads have fetched it", v.ID, len(v.Holders), tx.Replicas())
+	case !hasVersion || !hasGroup:
+	case predates(tx, formatGroupVersions):
+		promoteAfterCanary11(tx, group, v)
+	case tx.IsDraft(v, group):
+		o, _ := tx.OSImageByID(v.Image)
+		editHistories(tx, o, func(g *inventory.Group) inventory.Promotions {
+			if g.ID == group.ID || g.ID == 0 {
+				return tx.After(g, v)
+			}
+			return g.Promoted
+		})
 	}
-	tx.Put(&o)
-	getsOther := func(group inventory.ID) bool {
-		intended, _ := tx.IntendedVersion(&inventory.Group{ID: group, OSImage: o.ID}, nil)
-		return intended != v && !slices.Contains(c.Except, group)
+}
+
+func rollBack(tx *inventory.Tx, c inventory.RollBack) error {
+	o, ok := tx.OSImage(c.OSImage)
+	if !ok {
+		return inventory.NotFound("osimage", c.OSImage)
 	}
-	if slices.ContainsFunc(append(tx.OtherGroups(o.ID), 0), getsOther) {
-		noteVersionsThatRan(tx) // for a rollback of this promotion
-		tx.Promote(o.ID, c.Promotion)
+	to, err := readyVersion(tx, o, c.To)
+	if c.To != "" && err != nil {
+		return err
+	}
+	markRolledBack(tx, *o, c.Versions, "")
+	editHistories(tx, o, func(g *inventory.Group) inventory.Promotions {
+		rest := *g
+		rest.Promoted = g.Promoted.Without(c.Versions...)
+		if to != nil && slices.Contains(c.Versions, g.Promoted.Last()) {
+			return tx.After(&rest, to)
+		}
+		return rest.Promoted
+	})
+	if _, remains := tx.BootVersion(o.ID); !remains {
+		return inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "osimage '%[1]s' has no earlier version that nodes can boot: `luna osimage versions %[1]s` lists the versions", o.Name)
 	}
 	return nil
 }
 
-// promoteAfterCanary promotes a version for one group, unless a rollback or another promotion has come first.
-func promoteAfterCanary(tx *inventory.Tx, p inventory.GroupVersion) {
-	v, hasVersion := tx.Version(p.Version)
-	g, hasGroup := tx.GroupByID(p.Group)
-	if hasVersion && hasGroup && tx.AwaitsCanary(v, g) {
-		tx.Promote(v.Image, inventory.Promotion{Version: v.ID, Except: tx.OtherGroups(v.Image, g.ID)})
-	}
-}
-
-// promoteFirstBuild lets a new staged osimage boot without a further command.
-func promoteFirstBuild(tx *inventory.Tx, o *inventory.OSImage) {
-	if versions := tx.SortedVersions(o.ID); o.Staged && len(versions) == 1 {
-		tx.Promote(o.ID, inventory.Promotion{Version: versions[0].ID})
-	}
-}
-
-// followStaging promotes the versions that nodes get at the moment when their osimage becomes staged. An undo brings the earlier
-// promotions back instead, unless their versions are gone.
-func followStaging(tx *inventory.Tx, c inventory.Command) {
-	var staged []inventory.OSImage
-	for was, is := range inventory.Changed[inventory.OSImage](tx) {
-		if was != nil && is != nil && is.Staged && !was.Staged {
-			staged = append(staged, *is)
-		}
-	}
-	_, isUndo := c.(inventory.UndoChange)
-	for _, o := range staged {
-		if _, hasVersion := tx.BootVersion(o.ID); isUndo && hasVersion {
-			continue
-		}
-		noteVersionsThatRan(tx)
-		o.Promotions = nil // of an earlier time
-		unstaged := o
-		unstaged.Staged = false
-		tx.Put(&unstaged)
-		promotions := presentVersions(tx, &unstaged)
-		tx.Put(&o)
-		for _, p := range promotions {
-			tx.Promote(o.ID, p)
-		}
-	}
-}
-
-// presentVersions returns promotions for the versions that the groups of an osimage boot without a pin.
-func presentVersions(tx *inventory.Tx, o *inventory.OSImage) (all []inventory.Promotion) {
-	usual, exists := tx.BootVersion(o.ID)
-	if !exists {
-		usual, exists = inventory.NewestVersion(&tx.Inventory, o) // the heads are still fetching it
-	}
-	if !exists {
-		return nil
-	}
-	forAll := inventory.Promotion{Version: usual.ID}
-	for _, id := range tx.OtherGroups(o.ID) {
-		unpinned := inventory.Group{ID: id, OSImage: o.ID}
-		if v, err := tx.TargetVersion(&unpinned, nil); err == nil && v.ID != usual.ID {
-			all = append(all, inventory.Promotion{Version: v.ID, Except: tx.OtherGroups(o.ID, id)})
-			forAll.Except = append(forAll.Except, id)
-		}
-	}
-	return slices.Concat(all, []inventory.Promotion{forAll})
-}
-
-// keepPromotions lets the undo of a setting pass over the promotions that rollouts have made since. It changes both forms of an
-// object from the log.
-func keepPromotions(tx *inventory.Tx, before, after any) {
-	was, existed := before.(*inventory.OSImage)
-	is, stays := after.(*inventory.OSImage)
-	if !existed || !stays || !reflect.DeepEqual(was.Promotions, is.Promotions) {
+// rollBackGroup returns one group to its previous version, if it has one. The version is then a draft for the group again, and new
+// groups get it only if another group keeps it.
+func rollBackGroup(tx *inventory.Tx, r inventory.GroupVersion) {
+	group, exists := tx.GroupByID(r.Group)
+	if !exists || group.Promoted.Last() != r.Version || len(tx.PromotedVersions(group)) < 2 {
 		return
 	}
-	if now, exists := tx.OSImageByID(is.ID); exists {
-		was.Promotions = now.Promotions
-		is.Promotions = now.Promotions
+	o, _ := tx.OSImageByID(group.OSImage)
+	keeps := func(g *inventory.Group) bool { return g.ID != group.ID && g.Promoted.Last() == r.Version }
+	isKept := slices.ContainsFunc(tx.GroupsOf(o.ID), keeps)
+	editHistories(tx, o, func(g *inventory.Group) inventory.Promotions {
+		if g.ID == group.ID || (g.ID == 0 && !isKept) {
+			return g.Promoted.Without(r.Version)
+		}
+		return g.Promoted
+	})
+}
+
+// followPromotions gives the history of its osimage to a group that is new, has changed its osimage or has lost all its versions. What an
+// undo brings back loses the versions that were rolled back meanwhile.
+func followPromotions(tx *inventory.Tx) {
+	var images []*inventory.OSImage
+	for was, is := range inventory.Changed[inventory.OSImage](tx) {
+		if was == nil && is != nil && is.Promoted == nil { // it has versions only after the undo of a deletion from before format 12
+			images = append(images, is)
+		}
+	}
+	for _, o := range images {
+		storePromotions(tx, o)
+	}
+	var groups []inventory.Group
+	for _, is := range inventory.Changed[inventory.Group](tx) {
+		if is != nil {
+			groups = append(groups, *is)
+		}
+	}
+	for _, g := range groups {
+		o, exists := tx.OSImageByID(g.OSImage)
+		if !exists {
+			continue
+		}
+		stored := g.Promoted
+		g.Promoted = stored.Without(strings.Split(o.RolledBack, ",")...)
+		if len(tx.Promotions(&g)) == 0 {
+			g.Promoted = o.Promoted
+		}
+		if !slices.Equal(g.Promoted, stored) {
+			tx.Put(&g)
+		}
+	}
+}
+
+// keepPromotions lets the undo of a setting pass over the promotions and rollbacks since. It changes both forms of an object from the log.
+func keepPromotions(tx *inventory.Tx, before, after any) {
+	switch is := after.(type) {
+	case *inventory.Group:
+		was, existed := before.(*inventory.Group)
+		now, exists := tx.GroupByID(is.ID)
+		keepsImage := existed && was.OSImage == is.OSImage
+		if !exists || (keepsImage && !slices.Equal(was.Promoted, is.Promoted)) {
+			return
+		}
+		is.Promoted = now.Promoted
+		if keepsImage {
+			was.Promoted = now.Promoted
+		}
+	case *inventory.OSImage:
+		was, existed := before.(*inventory.OSImage)
+		now, exists := tx.OSImageByID(is.ID)
+		if !existed || !exists || !reflect.DeepEqual(was.OldPromotions, is.OldPromotions) {
+			return
+		}
+		was.OldPromotions, is.OldPromotions = now.OldPromotions, now.OldPromotions
+		isSetting := slices.Equal(was.Promoted, is.Promoted) && was.RolledBack == is.RolledBack
+		if isSetting && !predates(tx, formatGroupVersions) {
+			was.Promoted, was.RolledBack, was.Staged = now.Promoted, now.RolledBack, now.Staged
+			is.Promoted, is.RolledBack, is.Staged = now.Promoted, now.RolledBack, now.Staged
+		}
 	}
 }

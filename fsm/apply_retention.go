@@ -11,85 +11,47 @@ import (
 
 // This file decides which versions of an osimage the heads keep.
 
-// versionsKept is the number of versions older than the boot version that stay for each osimage. Nodes may still be
-// booting an older version.
-const versionsKept = 2
+// versionsKept is the number of the newest builds that stay, and of the latest versions in the history of each group.
+const versionsKept = 3
 
-// waysBackKept is the number of proven versions that stay: the present one, and the one for a rollback.
-const waysBackKept = 2
-
-// deleteOldVersions deletes the versions older than the boot version. The newest versionsKept that nodes can boot stay, and so do
-// the ways back, the last good version and the versions that are pinned or running.
+// deleteOldVersions deletes the versions that are neither recent, nor pinned, nor running.
 func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
-	boot, ok := tx.BootVersion(o.ID)
-	if o.Staged { // otherwise the drafts would pile up
-		boot, ok = tx.NewestVersion(o.ID)
+	kept := recentVersions
+	if predates(tx, formatGroupVersions) {
+		kept = keptBefore12
 	}
-	if !ok {
-		return
-	}
-	var older []*inventory.ImageVersion
-	for v := range tx.VersionsOf(o.ID) {
-		if v.ID != boot.ID && v.Compare(boot) < 0 {
-			older = append(older, v)
-		}
-	}
-	slices.SortFunc(older, func(a, b *inventory.ImageVersion) int { return b.Compare(a) })
+	recent := kept(tx, o)
 	uses := sync.OnceValue(func() map[string]history.Use { return usesOf(tx) })
-	waysBack := waysBackOf(tx, o.ID)
-	kept := 0
-	for _, v := range older {
-		if kept < versionsKept && !o.IsRolledBack(v.ID) {
-			if v.Ready || isFormat1(tx) {
-				kept++
-			}
-		} else if !slices.Contains(waysBack, v) && !isLastGood(tx, v) && !uses()[v.ID].IsUsed() {
+	for _, v := range tx.SortedVersions(o.ID) {
+		if !slices.Contains(recent, v) && !uses()[v.ID].IsUsed() {
 			tx.Delete(v)
 		}
 	}
 }
 
-// waysBackOf returns the last versions that were proven or promoted, or else that have run. Groups advance at different times, so each
-// group of a staged osimage adds its own.
-func waysBackOf(tx *inventory.Tx, image inventory.ID) (all []*inventory.ImageVersion) {
-	if predates(tx, formatStaging) {
-		return nil
-	}
-	o, _ := tx.OSImageByID(image)
-	add := func(versions []*inventory.ImageVersion, group inventory.ID) {
-		count := 0
-		for _, v := range versions {
-			if count == waysBackKept || o.IsRolledBack(v.ID) {
-				continue
+// recentVersions returns the newest builds and the last versions of each group. A version that lacks copies stays, but does not count.
+func recentVersions(tx *inventory.Tx, o *inventory.OSImage) (recent []*inventory.ImageVersion) {
+	add := func(latestFirst []*inventory.ImageVersion) {
+		ready := 0
+		for _, v := range latestFirst {
+			if ready < versionsKept {
+				recent = append(recent, v)
 			}
-			all = append(all, v) // a failed version may still pass, and after a restore its files may return
-			if v.Ready && !tx.Proof(v.ID).HasFailed(group) {
-				count++
+			if v.Ready {
+				ready++
 			}
 		}
 	}
-	promoted := tx.PromotedVersions(o, 0)
-	var proven, ran []*inventory.ImageVersion
-	for _, v := range tx.SortedVersions(o.ID) {
-		if isBackAndHealthy(tx.Proof(v.ID)) || slices.Contains(promoted, v) {
-			proven = append(proven, v)
-		} else if v.HasRun {
-			ran = append(ran, v)
+	add(tx.SortedVersions(o.ID))
+	for _, g := range withNewGroup(tx, o.ID) {
+		var promoted []*inventory.ImageVersion
+		for _, p := range slices.Backward(tx.Promotions(g)) {
+			v, _ := tx.Version(p.Version)
+			promoted = append(promoted, v)
 		}
+		add(promoted)
 	}
-	add(slices.Concat(proven, ran), 0)
-	if !o.Staged {
-		return all
-	}
-	for _, group := range append(tx.OtherGroups(o.ID), 0) {
-		add(tx.PromotedVersions(o, group), group)
-	}
-	return all
-}
-
-// isBackAndHealthy reports whether a node has returned healthy with a version.
-func isBackAndHealthy(p inventory.Proof) bool {
-	return slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return t.BackAndHealthy })
+	return recent
 }
 
 // usesOf returns the uses that protect versions. The function reads all nodes.
@@ -105,32 +67,34 @@ func deleteVersion(tx *inventory.Tx, c inventory.DeleteVersion) error {
 	if !ok {
 		return inventory.NotFound("version", c.Version)
 	}
-	if boot, ok := tx.BootVersion(v.Image); ok && boot.ID == v.ID {
+	o, _ := tx.OSImageByID(v.Image) // its versions are deleted with it
+	if versionOf(tx, o, o.NewGroup()) == v {
 		return inventory.Errorf(inventory.KindInUse, "version", c.Version, "version %s is the one that nodes boot: build the image anew first", c.Version)
 	}
+	groups := tx.GroupsOf(o.ID)
+	booting := slices.IndexFunc(groups, func(g *inventory.Group) bool { return versionOf(tx, o, g) == v })
 	switch use := usesOf(tx)[v.ID]; {
 	case use.Pins() != "":
 		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s is pinned by %.200s: unset their field version first", v.ID, use.Pins())
 	case use.IsUsed():
 		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s runs on %.200s: install a different version on these nodes first", v.ID, hostlist.Compress(slices.Concat(use.Running, use.Restored)))
-	case bootingGroup(tx, v) != "":
-		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s is promoted for group '%s': promote another version first", v.ID, bootingGroup(tx, v))
-	case isLastGood(tx, v):
+	case booting >= 0:
+		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s is promoted for group '%s': promote another version first", v.ID, groups[booting].Name)
+	case predates(tx, formatGroupVersions) && isLastGood(tx, o, v):
 		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s is the last good version, which nodes boot if a newer one fails: redeploy a node with a newer version first", v.ID)
 	}
 	tx.Delete(v)
 	return nil
 }
 
-// bootingGroup returns the name of a group whose nodes boot a version of a staged osimage, or "".
-func bootingGroup(tx *inventory.Tx, v *inventory.ImageVersion) string {
-	if o, exists := tx.OSImageByID(v.Image); !exists || !o.Staged {
-		return ""
+// versionOf returns the version that a group needs, or nil.
+func versionOf(tx *inventory.Tx, o *inventory.OSImage, g *inventory.Group) *inventory.ImageVersion {
+	if !predates(tx, formatGroupVersions) {
+		v, _ := tx.PromotedVersion(g)
+		return v
 	}
-	for g := range tx.Groups() {
-		if target, err := tx.TargetVersion(g, nil); err == nil && target.ID == v.ID {
-			return g.Name
-		}
+	if g.ID != 0 && (!o.Staged || g.Version != nil) {
+		return nil
 	}
-	return ""
+	return before12(tx).Target(o, g.ID)
 }

@@ -27,5 +27,8 @@ func recordRollout(tx *inventory.Tx, c inventory.RecordRollout) error {
 	for _, p := range c.Promotions {
 		promoteAfterCanary(tx, p)
 	}
+	for _, r := range c.Rollbacks {
+		rollBackGroup(tx, r)
+	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/history"
+	"github.com/clustervision/luna/plan"
 )
 
 func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
@@ -64,6 +65,9 @@ func recordReport(tx *inventory.Tx, n *inventory.Node, s inventory.NodeStatus) {
 	status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 	tx.Put(&status)
 	learnFromStatus(tx, n, stored, s.Status)
+	if s.Stage == plan.StageSuccess && !s.Failed && !predates(tx, formatGroupVersions) {
+		markInUse(tx, history.Version(n, &status))
+	}
 }
 
 // precedesOff reports whether a report is from the minute before the node was switched off. Heads collect reports before they store

@@ -46,6 +46,9 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 		if !ok {
 			return refuse("entry %d (%s of %s '%s') cannot be undone%s", c.Entry, e.Verb, change.Object, change.Name, insteadOfUndo(tx, e))
 		}
+		if needsOldFields(tx, before, after) {
+			return refuse("entry %d cannot be undone, because it is from before the upgrade and concerns the versions of osimage '%s': use luna osimage promote", c.Entry, change.Name)
+		}
 		keepPromotions(tx, before, after)
 		if err := checkUnchanged(tx, change, after, e); err != nil {
 			return err

@@ -121,7 +121,11 @@ func follow(tx *inventory.Tx, e inventory.Envelope, index uint64) error {
 	tx.Retire(index)
 	freeUnbooted(tx, unbooted)
 	tx.FollowImages()
-	followStaging(tx, e.Command)
+	if predates(tx, formatGroupVersions) {
+		followStaging(tx, e.Command)
+	} else {
+		followPromotions(tx)
+	}
 	followUploads(tx)
 	return nil
 }

@@ -26,7 +26,8 @@ const (
 	formatStaging   = 11 // the heads keep the versions that were proven last
 	formatUnplugged = 11 // the address of an unbooted machine waits for no head
 
-	formatLateReports = 12 // a node stays off after a report from before it was switched off
+	formatLateReports   = 12                            // a node stays off after a report from before it was switched off
+	formatGroupVersions = inventory.FormatGroupVersions // each group stores its version
 )
 
 // predates reports whether a command is from before a format.
@@ -41,6 +42,9 @@ func enterFormat(tx *inventory.Tx, e inventory.Envelope) {
 	tx.Enter(e.Version, e.At)
 	if before < 10 && tx.Format() >= 10 {
 		convertTo10(tx, e.At)
+	}
+	if before < 12 && tx.Format() >= 12 {
+		convertTo12(tx)
 	}
 }
 

@@ -39,27 +39,30 @@ func judgeEarlierFailures(tx *inventory.Tx) {
 	noteVersionsThatRan(tx)
 	for _, old := range slices.Collect(tx.Proofs()) {
 		v, exists := tx.Version(old.Version)
-		if (exists && v.HasRun) || isBackAndHealthy(*old) {
+		if (exists && v.HasRun) || old.HasReturn() {
 			continue
 		}
-		p := *old
-		p.Revision++
-		p.Trials = slices.Clone(p.Trials)
-		for i := range p.Trials {
-			p.Trials[i].Canaries = blameVersion(p.Trials[i].Canaries)
-		}
-		tx.Put(&p)
+		tx.Put(withFailures(*old, func(f *inventory.Failure) {
+			if !f.NoBoot {
+				f.Suspect = inventory.SuspectVersion
+			}
+		}))
 	}
 }
 
-func blameVersion(canaries []inventory.Canary) []inventory.Canary {
-	canaries = slices.Clone(canaries)
-	for i, c := range canaries {
-		if c.Failure.Reason != "" && !c.Failure.NoBoot {
-			canaries[i].Failure.Suspect = inventory.SuspectVersion
+// withFailures returns the next revision of a proof, in which a function has changed each failure.
+func withFailures(p inventory.Proof, change func(*inventory.Failure)) *inventory.Proof {
+	p.Revision++
+	p.Trials = slices.Clone(p.Trials)
+	for i := range p.Trials {
+		p.Trials[i].Canaries = slices.Clone(p.Trials[i].Canaries)
+		for j, c := range p.Trials[i].Canaries {
+			if c.Failure.Reason != "" {
+				change(&p.Trials[i].Canaries[j].Failure)
+			}
 		}
 	}
-	return canaries
+	return &p
 }
 
 // keepDHCPv6Off keeps an upgrade from starting DHCPv6. In earlier formats, a network with DHCP could change to an IPv6 prefix, where the

@@ -7,6 +7,7 @@ type PublishVersion struct {
 	Head    string       `json:"head"`
 	// Follows is the mark of the newest version at the start of the build, or "" if there was none. Nil sets no condition.
 	Follows *string `json:"follows,omitempty" since:"9"`
+	Promote bool    `json:"promote,omitempty" since:"12"` // for all groups
 }
 
 func (c PublishVersion) Validate() error {

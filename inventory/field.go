@@ -29,6 +29,7 @@ import (
 //	secret            "true": masked, unless a caller with the role admin requests secrets
 //	effect            "none": a setting of the cluster or a switch that exists only for the scripts of Luna 1.2
 //	since             [FormatVersion] that added the field, if a release without the field exists
+//	hidden            "true": only documents of earlier releases have the field, and heads ignore it there
 type Field struct {
 	Name     string
 	Doc      string
@@ -39,6 +40,7 @@ type Field struct {
 	Choices  []string // nil: any text
 	Ref      string
 	Secret   bool
+	Hidden   bool
 	Since    int   // format version; 0 for the fields of the first release
 	index    []int // index of the field in the struct
 
@@ -49,6 +51,7 @@ type Field struct {
 // fieldTable contains the fields of a struct type in their order, including the fields of embedded structs.
 type fieldTable struct {
 	fields []Field
+	shown  []Field // without the hidden ones
 	byName map[string]int
 }
 
@@ -68,6 +71,7 @@ func fieldsOf(t reflect.Type) *fieldTable {
 			Name: name, Doc: f.Tag.Get("doc"), Type: f.Type, Min: number(f.Tag.Get("minimum"), 0), Max: number(f.Tag.Get("maximum"), 0),
 			Text: f.Tag.Get("text"), Words: f.Tag.Get("words"), Ref: f.Tag.Get("ref"), Secret: f.Tag.Get("secret") == "true", Since: number(f.Tag.Get("since"), 0), index: f.Index,
 		}
+		field.Hidden = f.Tag.Get("hidden") == "true"
 		field.keysSince = number(f.Tag.Get("keysSince"), 0)
 		if field.keysSince > 0 {
 			field.Words = "\n"
@@ -86,6 +90,9 @@ func fieldsOf(t reflect.Type) *fieldTable {
 		}
 		table.byName[name] = len(table.fields)
 		table.fields = append(table.fields, field)
+		if !field.Hidden {
+			table.shown = append(table.shown, field)
+		}
 	}
 	known, _ := fieldTables.LoadOrStore(t, table)
 	return known.(*fieldTable)
@@ -105,7 +112,7 @@ func FieldsOf(object string) []Field {
 		return fieldsOf(reflect.TypeFor[InterfaceSettings]()).fields
 	}
 	if t, ok := specs[object]; ok {
-		return fieldsOf(t).fields
+		return fieldsOf(t).shown
 	}
 	return nil
 }

@@ -120,7 +120,7 @@ func (tx *Tx) Changes() []Change {
 			_, c.ID, c.Name = Identify(m.After)
 			c.After = tx.Marshal(recorded(m.After))
 		}
-		if !bytes.Equal(c.Before, c.After) {
+		if !bytes.Equal(c.Before, c.After) && !tx.isConversion(m) {
 			list = append(list, c)
 		}
 	}
@@ -178,7 +178,9 @@ func action(c Command) string {
 	if request, ok := c.(ReinstallNodes); ok && request.KeepSystem {
 		return "adopt-disks"
 	}
-	if _, ok := c.(RecordRollout); ok { // it changes no other object
+	if r, ok := c.(RecordRollout); ok && r.Rollbacks != nil { // it changes no other object
+		return Verb(RollBack{})
+	} else if ok {
 		return Verb(PromoteVersion{})
 	}
 	apply, ok := c.(Apply)
@@ -303,9 +305,17 @@ func (c Change) Docs(before, after *Inventory) (was, is any) {
 		was = extended{was, "netboot_once", ref(before, tNetboot, old.NetbootOnce)}
 		is = extended{is, "netboot_once", ref(after, tNetboot, a.(*Node).NetbootOnce)}
 	}
-	if old, ok := b.(*OSImage); ok && a != nil && !reflect.DeepEqual(old.Promotions, a.(*OSImage).Promotions) {
-		was = extended{was, "promoted", describePromotions(before, old)}
-		is = extended{is, "promoted", describePromotions(after, a.(*OSImage))}
+	if old, ok := b.(*Group); ok && a != nil && old.Promoted.Last() != a.(*Group).Promoted.Last() {
+		was, is = extended{was, "promoted", old.Promoted.Last()}, extended{is, "promoted", a.(*Group).Promoted.Last()}
+	}
+	if old, ok := b.(*OSImage); ok && a != nil {
+		image := a.(*OSImage)
+		if old.Promoted.Last() != image.Promoted.Last() {
+			was, is = extended{was, "promoted", old.Promoted.Last()}, extended{is, "promoted", image.Promoted.Last()}
+		}
+		if old.RolledBack != image.RolledBack {
+			was, is = extended{was, "rolled_back", old.RolledBack}, extended{is, "rolled_back", image.RolledBack}
+		}
 	}
 	return was, is
 }

@@ -116,8 +116,9 @@ type OSImage struct {
 	ID   ID     `json:"id"`
 	Name string `json:"name"`
 	OSImageSettings
-	// Promotions has the latest promotion last, and is no part of documents. The pointer keeps the type comparable.
-	Promotions *[]Promotion `json:"promotions,omitempty" since:"11"`
+	OldPromotions []OldPromotion `json:"promotions,omitempty" since:"11"` // see Before12
+	// Promoted has the promotions for any group. A new group begins with them.
+	Promoted Promotions `json:"promoted,omitempty" since:"12"`
 }
 
 // OSImageSettings are the settings of an osimage.
@@ -133,8 +134,10 @@ type OSImageSettings struct {
 	Comment         *string `json:"comment" text:"long" doc:"comment"`
 	Source          *string `json:"source" maxLength:"4096" since:"6" doc:"origin of the image, recorded by luna osimage import"`
 	Digest          *string `json:"digest" maxLength:"200" since:"6" doc:"digest of the source, recorded by luna osimage import"`
-	RolledBack      string  `json:"withdrawn" words:"," since:"6" doc:"IDs of the versions that were rolled back with luna osimage rollback, comma separated"`
-	Staged          bool    `json:"staged" since:"11" doc:"nodes boot a new version only after a canary of their group has returned healthy with it, or after luna osimage promote"`
+
+	// Documents could set these fields before format 12. Now only rollbacks change the IDs in RolledBack, and Staged has no effect.
+	RolledBack string `json:"withdrawn" words:"," since:"6" hidden:"true"`
+	Staged     bool   `json:"staged" since:"11" hidden:"true"`
 }
 
 // ImageVersion is a built, immutable version of an osimage: the root file system, the kernel and the initrd. A
@@ -186,9 +189,12 @@ type ImageVersion struct {
 	// Holders are the heads with verified copies of all artifacts, sorted by ID.
 	Holders []ID `json:"holders"`
 	// Ready is set when enough heads hold the version, and remains set.
-	Ready bool `json:"ready"`
-	// HasRun is set when the state machine has seen a node that ran the version, and remains set.
-	HasRun bool `json:"has_run,omitempty" since:"10"`
+	Ready  bool `json:"ready"`
+	HasRun bool `json:"has_run,omitempty" since:"10"` // see Before12
+	// InUse reports that a node has finished an installation with this version or an earlier one of its osimage.
+	InUse bool `json:"in_use,omitempty" since:"12"`
+	// Author is who has built the version last, as the log names people.
+	Author string `json:"author,omitempty" since:"12"`
 }
 
 // The values of ImageVersion.Compression.
@@ -229,6 +235,8 @@ type Group struct {
 	Vars Vars `json:"vars" since:"6"` // GroupSettings must remain comparable
 
 	Netboot ID `json:"netboot,omitempty" since:"10"`
+	// Promoted ends with the version that the nodes boot, and is no part of documents.
+	Promoted Promotions `json:"promoted,omitempty" since:"12"`
 }
 
 // GroupSettings are the settings of a group that do not refer to other objects.
@@ -240,7 +248,7 @@ type GroupSettings struct {
 	Comment    *string `json:"comment" text:"long" doc:"comment"`
 	Console    bool    `json:"console" doc:"the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines"`
 	Root       *string `json:"root" choices:"tmpfs compressed@7 disk@8 script" since:"4" doc:"place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the disks of the layout) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"`
-	Version    *string `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the nodes boot; by default the newest version, or the promoted one of a staged osimage"`
+	Version    *string `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the nodes boot; by default the version that is promoted for the group"`
 	KernOpts   string  `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage"`
 	SecureBoot *string `json:"secureboot" choices:"grub ipxe" since:"8" doc:"signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE"`
 	Disks      *string `json:"disks" text:"long" since:"8" doc:"disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID, such as [{match: {transport: nvme}, partitions: [{mount: /scratch, filesystem: xfs}]}]"`

@@ -41,7 +41,7 @@ func Whole[T any](v T) Patch[T] {
 	p := Patch[T]{Value: v}
 	value := reflect.ValueOf(v)
 	for i, f := range p.table().fields {
-		if f.isWritable(value.FieldByIndex(f.index)) {
+		if !f.Hidden && f.isWritable(value.FieldByIndex(f.index)) {
 			p.given |= 1 << i
 		}
 	}

@@ -1,6 +1,9 @@
 package inventory
 
-import "maps"
+import (
+	"bytes"
+	"maps"
+)
 
 // This file has what only the entries of old formats need, like the files replay*.go of package fsm.
 
@@ -14,6 +17,15 @@ const (
 
 // predates reports whether a command is from before a format.
 func (tx *Tx) predates(format int) bool { return tx.Format() < format }
+
+// isConversion reports whether a change only adds what format 12 stores about versions. The log must not offer its undo.
+func (tx *Tx) isConversion(m mutation) bool {
+	converts := tx.base.Format() < FormatGroupVersions && !tx.predates(FormatGroupVersions)
+	if !converts || m.Before == nil || m.After == nil || (m.Table != tGroup && m.Table != tOSImage) {
+		return false
+	}
+	return bytes.Equal(tx.base.Marshal(m.Before), tx.base.Marshal(m.After))
+}
 
 // hasAutomatic reports whether the envelopes of a format have the field Automatic.
 func hasAutomatic(format int) bool { return format >= 11 }

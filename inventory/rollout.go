@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"iter"
+	"slices"
 	"time"
 )
 
@@ -63,21 +64,21 @@ type Failure struct {
 	Reported time.Time `json:"reported,omitzero"` // Status.Time at the failure
 	NoBoot   bool      `json:"no_boot,omitempty"` // no head has seen a boot after the restart
 
-	Suspect Suspect `json:"suspect,omitempty" since:"10"`
-	Group   ID      `json:"group,omitempty" since:"10"`   // of the node
-	Own     string  `json:"own,omitempty" since:"10"`     // Digests.Own of the failed boot
-	Changes string  `json:"changes,omitempty" since:"10"` // names of the settings that were new, if they are suspected
+	Suspect string `json:"suspect,omitempty" since:"10"` // see Before12
+	Group   ID     `json:"group,omitempty" since:"10"`   // of the node
+	Own     string `json:"own,omitempty" since:"10"`     // Digests.Own of the failed boot
+	Changes string `json:"changes,omitempty" since:"10"` // only before format 12
+	// Change is what was new to the node. The version is named if the settings were new as well.
+	Change string `json:"change,omitempty" since:"12"`
 }
 
-// Suspect is the probable cause of a Failure. It is empty if Luna cannot tell.
-type Suspect string
-
-// The causes of failures.
+// The values of Failure.Change and Attempt.Change. The value is empty if nothing changes.
 const (
-	SuspectVersion        Suspect = "version"          // no node is known to run the version well
-	SuspectVersionInGroup Suspect = "version-in-group" // only nodes of other groups run the version well
-	SuspectSettings       Suspect = "settings"         // the version works, and the settings were new
-	SuspectMachine        Suspect = "machine"          // other nodes run the same system well, or the machine has not begun a boot
+	ChangesVersion  = "version"
+	ChangesSettings = "settings"
+	ChangesValues   = "values" // only the own values of the node
+	ChangesLists    = "lists"  // only what the files say about other nodes
+	ChangesUnknown  = "unknown"
 )
 
 // Attempt is the last turn of a node in a rollout.
@@ -93,7 +94,9 @@ type Attempt struct {
 	From     string    `json:"from,omitempty"`    // image version before the turn
 	Restart  bool      `json:"restart,omitempty"` // the turn begins with a restart, and not with a wait
 	Kexec    bool      `json:"kexec,omitempty"`   // the restart may use kexec
-	// Holds reports that the node boots the version of the turn, whatever is built meanwhile. It ends with the turn or with its rollout.
+	// Upgrades reports that the turn brings a newer version, or a draft.
+	Upgrades bool `json:"upgrades,omitempty" since:"12"`
+	// Holds reports that the node boots the version of the turn. It ends with the turn or with its rollout.
 	Holds bool `json:"holds,omitempty" since:"11"`
 	// Unwell reports that the node was broken or in maintenance before the turn, and that no change had damaged it.
 	Unwell bool `json:"unwell,omitempty" since:"11"`
@@ -115,6 +118,14 @@ type Attempt struct {
 	Healthy time.Time `json:"healthy,omitzero"`
 	// Failure stays until the node is healthy again.
 	Failure Failure `json:"failure,omitzero"`
+}
+
+// IsUnsettled reports whether the last turn of a node has no good result.
+func (a Attempt) IsUnsettled() bool { return a.Open || a.Failure.Reason != "" }
+
+// HasReturn reports whether a node has returned healthy with the version.
+func (p Proof) HasReturn() bool {
+	return slices.ContainsFunc(p.Trials, func(t Trial) bool { return t.BackAndHealthy })
 }
 
 // Proof returns the results for an image version. Before the first canary, the Proof has no trials.
@@ -148,8 +159,9 @@ func (tx *Tx) ForgetAttempt(node ID) {
 type RecordRollout struct {
 	Proofs   []Proof   `json:"proofs,omitempty"`
 	Attempts []Attempt `json:"attempts,omitempty"`
-	// Promotions has the versions of staged osimages whose canaries have returned.
+	// Promotions has the drafts whose canaries have returned, and Rollbacks the promoted versions with which too many nodes have failed.
 	Promotions []GroupVersion `json:"promotions,omitempty" since:"11"`
+	Rollbacks  []GroupVersion `json:"rollbacks,omitempty" since:"12"`
 }
 
 func (c RecordRollout) Validate() error { return nil }

@@ -77,8 +77,6 @@ type Inventory struct {
 	// taken caches the result of the search for free addresses, by network: no address below the value is free.
 	// Entries can be missing.
 	taken map[ID]netip.Addr
-
-	aim *Aim // nil, except in a result of Aiming
 }
 
 // Empty returns the state before the first command.

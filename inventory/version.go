@@ -17,11 +17,6 @@ func (o OSImageSettings) IsRolledBack(id string) bool {
 	return o.RolledBack != "" && slices.Contains(strings.Split(o.RolledBack, ","), id)
 }
 
-// canBoot reports whether a version of the osimage is fit for nodes without a pin.
-func (o *OSImage) canBoot(v *ImageVersion) bool {
-	return v.Image == o.ID && v.Ready && !o.IsRolledBack(v.ID)
-}
-
 // newestFirst orders versions by their last build.
 func newestFirst(a, b *ImageVersion) int {
 	return cmp.Or(b.Compare(a), strings.Compare(b.ID, a.ID))
@@ -65,28 +60,21 @@ func (inv *Inventory) Pinned(p Pin, image ID) (*ImageVersion, error) {
 		p.Object, p.Name, p.Version, name, why)
 }
 
-// TargetVersion returns the version for the next installation of a node in the group. This is the [Inventory.IntendedVersion], unless
-// that version has failed: then only its canaries and the nodes with a pin get it, and the others get the last good version.
-// A node that a rollout restarts gets the version of the rollout.
+// TargetVersion returns the version for the next installation of a node: its pin, or else the version of its open turn in a rollout,
+// or else the version of its group.
 func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
-	v, err := inv.IntendedVersion(g, n)
-	if _, isPinned := PinOf(g, n); isPinned {
-		return v, err
+	if _, isPinned := PinOf(g, n); n != nil && !isPinned {
+		turn := inv.Attempt(n.ID)
+		v, exists := inv.Version(turn.System.Version)
+		o, _ := inv.OSImageByID(g.OSImage)
+		if turn.Holds && exists && v.Ready && v.Image == g.OSImage && !o.IsRolledBack(v.ID) {
+			return v, nil
+		}
 	}
-	if ofTurn, ok := inv.versionOfTurn(g, n); ok {
-		return ofTurn, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	if n != nil && inv.triesVersion(n.ID, v.ID) {
-		return v, nil
-	}
-	return inv.inPlaceOf(v, g.ID), nil
+	return inv.IntendedVersion(g, n)
 }
 
-// IntendedVersion returns the version that a node in the group is to run: the pin of the node, the pin of the group, or the newest
-// version of the osimage, which must be promoted if the osimage is staged. Without a node, the result is that of nodes without a pin.
+// IntendedVersion is [Inventory.TargetVersion] outside of a turn. Without a node, the result is that of nodes without a pin.
 // The error says why no version can boot. A pin never falls back to a different version.
 func (inv *Inventory) IntendedVersion(g *Group, n *Node) (*ImageVersion, error) {
 	image, ok := inv.OSImageByID(g.OSImage)
@@ -103,32 +91,21 @@ func (inv *Inventory) IntendedVersion(g *Group, n *Node) (*ImageVersion, error) 
 		}
 		return v, err
 	}
-	if kept, _ := inv.KeptVersion(g); kept != nil {
-		return kept, nil
-	}
-	if v, ok := inv.offered(image, g.ID, anyVersion); ok && !inv.Aim().Drafts {
+	if v, ok := inv.PromotedVersion(g); ok {
 		return v, nil
 	}
-	if v, ok := inv.NewestVersion(image.ID); ok && inv.Aim().Drafts {
-		return v, nil
-	} else if ok {
+	if v, exists := inv.Version(inv.Promotions(g).Last()); exists && len(v.Holders) > 0 {
+		return refuse("osimage '%s' is built and cannot be booted yet: %d of %d heads have fetched it", image.Name, len(v.Holders), inv.Replicas())
+	}
+	if inv.HasReadyVersion(image.ID) {
 		return refuse("osimage '%[1]s' has no promoted version for group '%[2]s': luna osimage promote %[1]s", image.Name, g.Name)
 	}
-	held, rolledBack := 0, ""
-	for _, v := range inv.SortedVersions(image.ID) {
-		if image.IsRolledBack(v.ID) {
-			rolledBack = cmp.Or(rolledBack, v.ID)
-		} else {
-			held = max(held, len(v.Holders))
-		}
-	}
-	switch {
-	case held > 0:
-		return refuse("osimage '%s' is built and cannot be booted yet: %d of %d heads have fetched it", image.Name, held, inv.Replicas())
-	case rolledBack != "":
-		return refuse("all versions of osimage '%[1]s' are rolled back: build from a changed image directory, or run luna osimage rollback %[1]s --to %[2]s", image.Name, rolledBack)
-	}
 	return refuse("osimage '%[1]s' is not built: luna osimage build %[1]s", image.Name)
+}
+
+// HasReadyVersion reports whether enough heads hold some version of an osimage.
+func (inv *Inventory) HasReadyVersion(image ID) bool {
+	return slices.ContainsFunc(inv.SortedVersions(image), func(v *ImageVersion) bool { return v.Ready })
 }
 
 // ExpandVersion returns the ID of the only version that begins with the prefix. Without such a version, the result is the prefix.

@@ -2,24 +2,47 @@ package inventory
 
 import "slices"
 
-// This file has the promotions of staged osimages. The state machine uses these functions, so a different result needs a new format.
+// This file has the versions that groups boot. The state machine uses these functions, so a different result needs a new format.
 
-// Promotion lets the groups of a staged osimage boot a version. It names the groups that it leaves out, so that it applies to each
-// group that comes later.
+// Promotion is an entry in the history of a group.
 type Promotion struct {
 	Version string `json:"version"`
-	Except  []ID   `json:"except,omitempty"`
+	Serial  uint64 `json:"serial"` // of the version at that time, because a build that repeats an old version is a new draft
 }
 
-// PromoteVersion promotes a version of a staged osimage.
+// Promotions are the versions that were promoted for a group, the latest last. Some may be deleted.
+type Promotions []Promotion
+
+// Last returns the ID of the version that was promoted last, or "".
+func (all Promotions) Last() string {
+	if len(all) == 0 {
+		return ""
+	}
+	return all[len(all)-1].Version
+}
+
+// Without returns a copy without some versions.
+func (all Promotions) Without(ids ...string) Promotions {
+	return slices.DeleteFunc(slices.Clone(all), func(p Promotion) bool { return slices.Contains(ids, p.Version) })
+}
+
+// PromoteVersion promotes a version for all groups of its osimage.
 type PromoteVersion struct {
 	OSImage string `json:"osimage"`
-	Promotion
-	// RolledBack replaces the field of the osimage, if a rollback needs the promotion.
-	RolledBack *string `json:"withdrawn,omitempty"`
+	OldPromotion
+	RolledBack *string `json:"withdrawn,omitempty"` // only in format 11
 }
 
 func (c PromoteVersion) Validate() error { return nil }
+
+// RollBack removes versions from the histories of all groups of their osimage, and marks them as rolled back.
+type RollBack struct {
+	OSImage  string   `json:"osimage"`
+	Versions []string `json:"versions"`
+	To       string   `json:"to,omitempty"` // for the groups that lose their version; by default their previous one
+}
+
+func (c RollBack) Validate() error { return nil }
 
 // GroupVersion is a version for the nodes of a group.
 type GroupVersion struct {
@@ -27,102 +50,75 @@ type GroupVersion struct {
 	Version string `json:"version"`
 }
 
-// promotions returns the promotions of an osimage, the latest last.
-func (o *OSImage) promotions() []Promotion {
-	if o.Promotions == nil {
-		return nil
-	}
-	return *o.Promotions
+// NewGroup stands for a group that begins to use the osimage.
+func (o *OSImage) NewGroup() *Group { return &Group{OSImage: o.ID, Promoted: o.Promoted} }
+
+// GroupsOf returns the groups of an osimage.
+func (inv *Inventory) GroupsOf(image ID) []*Group {
+	return slices.DeleteFunc(slices.Collect(inv.Groups()), func(g *Group) bool { return g.OSImage != image })
 }
 
-// PromotedVersions returns the existing versions that were promoted for a group, the latest promotion first. The group 0 is a new group.
-func (inv *Inventory) PromotedVersions(o *OSImage, group ID) (all []*ImageVersion) {
-	for _, p := range slices.Backward(o.promotions()) {
+// Promotions returns the history of a group, without deleted versions.
+func (inv *Inventory) Promotions(g *Group) Promotions {
+	if inv.Format() < FormatGroupVersions {
+		return Before12{inv}.Promotions(g)
+	}
+	return slices.DeleteFunc(slices.Clone(g.Promoted), func(p Promotion) bool {
 		v, exists := inv.Version(p.Version)
-		if exists && v.Image == o.ID && !slices.Contains(p.Except, group) && !slices.Contains(all, v) {
+		return !exists || v.Image != g.OSImage
+	})
+}
+
+// PromotedVersions returns the version of a group, followed by those to which rollbacks return. Too few heads have the others.
+func (inv *Inventory) PromotedVersions(g *Group) (all []*ImageVersion) {
+	for _, p := range slices.Backward(inv.Promotions(g)) {
+		if v, _ := inv.Version(p.Version); v.Ready {
 			all = append(all, v)
 		}
 	}
 	return all
 }
 
-// promoted returns the version of the latest promotion for a group that nodes can boot, and that fulfills a condition.
-func (inv *Inventory) promoted(o *OSImage, group ID, condition func(*ImageVersion) bool) (*ImageVersion, bool) {
-	for _, v := range inv.PromotedVersions(o, group) {
-		if o.canBoot(v) && condition(v) {
-			return v, true
-		}
+// PromotedVersion returns the version of a group, whatever its pin is.
+func (inv *Inventory) PromotedVersion(g *Group) (*ImageVersion, bool) {
+	if all := inv.PromotedVersions(g); all != nil {
+		return all[0], true
 	}
 	return nil, false
 }
 
-func anyVersion(*ImageVersion) bool { return true }
-
-// IsDraft reports whether a version needs a promotion before the nodes of a group get it. A version whose promotion is older than
-// that of an earlier build is a draft again: a build has returned to its content, or an administrator has gone back.
-func (inv *Inventory) IsDraft(v *ImageVersion, group ID) bool {
-	o, exists := inv.OSImageByID(v.Image)
-	if !exists || !o.Staged {
-		return false
+// BootVersion returns the version of an osimage that was promoted last for any group.
+func (inv *Inventory) BootVersion(image ID) (*ImageVersion, bool) {
+	o, exists := inv.OSImageByID(image)
+	if !exists {
+		return nil, false
 	}
-	for _, later := range inv.PromotedVersions(o, group) {
-		if later.ID == v.ID {
-			return false
-		}
-		if o.canBoot(later) && later.Compare(v) < 0 {
-			return true
-		}
-	}
-	return true
+	return inv.PromotedVersion(o.NewGroup())
 }
 
-// AwaitsCanary reports whether a healthy canary would promote a version for its group. No canary takes a newer promotion back.
-func (inv *Inventory) AwaitsCanary(v *ImageVersion, g *Group) bool {
+// IsDraft reports whether a canary can promote a version for a group: it was built after all versions in the history of the group.
+func (inv *Inventory) IsDraft(v *ImageVersion, g *Group) bool {
 	o, exists := inv.OSImageByID(g.OSImage)
-	if !exists || !o.canBoot(v) || !inv.IsDraft(v, g.ID) {
+	if !exists || v.Image != o.ID || !v.Ready || o.IsRolledBack(v.ID) {
 		return false
 	}
-	present, exists := inv.promoted(o, g.ID, anyVersion)
-	return !exists || present.Compare(v) < 0
+	history := inv.Promotions(g)
+	return history.Last() != v.ID && !slices.ContainsFunc(history, func(p Promotion) bool { return p.Serial >= v.Serial })
 }
 
-// OtherGroups returns the groups of an osimage that are not among some groups, for Promotion.Except.
-func (inv *Inventory) OtherGroups(image ID, groups ...ID) (others []ID) {
-	for g := range inv.Groups() {
-		if g.OSImage == image && !slices.Contains(groups, g.ID) {
-			others = append(others, g.ID)
-		}
+// Draft returns the newest build of the osimage of a group, if it is a draft for the group.
+func (inv *Inventory) Draft(g *Group) (*ImageVersion, bool) {
+	versions := inv.SortedVersions(g.OSImage)
+	if len(versions) == 0 || !inv.IsDraft(versions[0], g) {
+		return nil, false
 	}
-	return others
+	return versions[0], true
 }
 
-// Promote stores a promotion, and forgets those of deleted versions.
-func (tx *Tx) Promote(image ID, p Promotion) {
-	old, _ := tx.OSImageByID(image)
-	all := slices.DeleteFunc(slices.Clone(old.promotions()), func(earlier Promotion) bool {
-		_, exists := tx.Version(earlier.Version)
-		return !exists
-	})
-	if last := len(all) - 1; last >= 0 && all[last].Version == p.Version { // further groups follow
-		p.Except = slices.DeleteFunc(slices.Clone(p.Except), func(g ID) bool { return !slices.Contains(all[last].Except, g) })
-		all = all[:last]
+// After returns the history of a group after the promotion of a version.
+func (inv *Inventory) After(g *Group, v *ImageVersion) Promotions {
+	if g.Promoted.Last() == v.ID {
+		return g.Promoted
 	}
-	all = append(all, p)
-	o := *old
-	o.Promotions = &all
-	tx.Put(&o)
-}
-
-// describePromotions returns the version that was promoted last for each group of an osimage, for the log.
-func describePromotions(inv *Inventory, o *OSImage) map[string]string {
-	versions := map[string]string{}
-	for _, p := range o.promotions() {
-		versions["new groups"] = p.Version
-		for g := range inv.Groups() {
-			if g.OSImage == o.ID && !slices.Contains(p.Except, g.ID) {
-				versions[g.Name] = p.Version
-			}
-		}
-	}
-	return versions
+	return append(inv.Promotions(g).Without(v.ID), Promotion{v.ID, v.Serial})
 }

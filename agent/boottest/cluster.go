@@ -131,7 +131,7 @@ func (c *cluster) copyCluster(head netip.Addr) {
 func (c *cluster) copyNode(v inventory.ImageVersion, h hardware) {
 	image := c.image
 	image.RolledBack = ""
-	image.Staged = false
+	image.Promoted = inventory.Promotions{{Version: v.ID}}
 	image.KernOpts = withoutConsole(image.KernOpts)
 	c.tx.Put(&image)
 	v.Image, v.Holders = image.ID, nil
@@ -145,7 +145,7 @@ func (c *cluster) copyNode(v inventory.ImageVersion, h hardware) {
 	g := c.group
 	g.Interfaces = []inventory.Interface{card}
 	g.BMCSetup, g.Console, g.TorrentIF, g.Version = 0, false, nil, nil
-	g.Netboot = 0
+	g.Netboot, g.Promoted = 0, image.Promoted
 	g.KernOpts = withoutConsole(g.KernOpts)
 	if h.layout != "" {
 		g.Disks = &h.layout

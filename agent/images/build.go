@@ -160,6 +160,7 @@ func (p *builder) run(ctx context.Context, r api.BuildRequest, from origin.Origi
 		return fmt.Errorf("build osimage '%s': %w", o.Name, err)
 	}
 	d, err := origin.Build{Inventory: p.start, OSImage: o, Head: p.mesh.Name, Origin: from, BootOnly: r.Boot, Force: r.Force}.Decide(v)
+	d.Command.Promote = r.Promote
 	if err == nil {
 		err = p.test(ctx, v, r.Test)
 	}
@@ -276,7 +277,7 @@ func (p *builder) build(ctx context.Context) (inventory.ImageVersion, error) {
 		v.SecureBoot.Shim.SHA256 + v.SecureBoot.GRUB.SHA256 + v.SecureBoot.MokManager.SHA256))
 	v.ID = hex.EncodeToString(id[:8])
 	if p.osimage.IsRolledBack(v.ID) {
-		p.warn(fmt.Sprintf("the result is the rolled-back version %[2]s again, so nodes do not boot it. Change the image directory, or run: luna osimage rollback %[1]s --to %[2]s", p.osimage.Name, v.ID))
+		p.warn(fmt.Sprintf("the result is the rolled-back version %[2]s again, so nodes do not boot it. Change the image directory, or run: luna osimage promote %[1]s %[2]s", p.osimage.Name, v.ID))
 	}
 	return v, nil
 }
@@ -285,7 +286,7 @@ func (p *builder) build(ctx context.Context) (inventory.ImageVersion, error) {
 func (p *builder) warnOfFailure(version string) {
 	failedOn := canary.FailedOn(p.start, version)
 	if failedOn != "" && !p.osimage.IsRolledBack(version) {
-		p.warn(fmt.Sprintf("the result is version %s again, which has failed on %s. While a good version exists, other nodes boot that one", version, failedOn))
+		p.warn(fmt.Sprintf("the result is version %s again, which has failed on %s", version, failedOn))
 	}
 }
 

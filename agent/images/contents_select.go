@@ -53,11 +53,8 @@ func baseOf(inv *inventory.Inventory, o *inventory.OSImage, to *inventory.ImageV
 	if len(earlier) == 0 {
 		return nil, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "osimage '%[1]s' has no version before %.8[2]s to compare it with: see `luna osimage versions %[1]s`", o.Name, to.ID)
 	}
-	isBackAndHealthy := func(t inventory.Trial) bool { return t.BackAndHealthy }
-	for _, v := range earlier {
-		if v.HasRun || slices.ContainsFunc(inv.Proof(v.ID).Trials, isBackAndHealthy) {
-			return v, nil
-		}
+	if promoted := inv.PromotedVersions(o.NewGroup()); len(promoted) > 1 {
+		return promoted[1], nil
 	}
 	return earlier[0], nil
 }

@@ -320,7 +320,7 @@ func (k *keeper) explainLoss(v *inventory.ImageVersion, sha256 string, err error
 	if _, others := k.held(v.ID); others > 0 || !errors.Is(err, errNotOffered) {
 		return err
 	}
-	if newest, ok := k.mesh.View().NewestVersion(v.Image); ok && !v.Ready && newest.Compare(v) > 0 {
+	if newest, ok := k.mesh.View().BootVersion(v.Image); ok && !v.Ready && newest.Compare(v) > 0 {
 		return nil // a restored backup names it, and a later build has replaced it
 	}
 	name := "NAME"

@@ -76,6 +76,12 @@ func (k *Preparer) Prepare(_ context.Context, c inventory.Command) (inventory.Co
 
 // osimage checks the image directory of an osimage, and completes a new osimage.
 func (k *Preparer) osimage(name string, p inventory.Patch[inventory.OSImageSettings], mode inventory.Mode) (inventory.Patch[inventory.OSImageSettings], error) {
+	for _, field := range []string{"withdrawn", "staged"} { // an old export has them
+		if p.Changes(field) && (mode == inventory.ModeAdd || mode == inventory.ModeChange) {
+			return p, inventory.Errorf(inventory.KindInvalid, "osimage", name, "an osimage no longer has the field %s: use luna osimage promote and luna osimage rollback", field)
+		}
+		p = p.Drop(field)
+	}
 	if mode == inventory.ModeAdd && p.Has("path") {
 		kernel, err := Kernel(name, p.Value.Path, p.Value.KernVer)
 		if err != nil {

@@ -26,17 +26,17 @@ type Steps struct {
 
 	mesh  *mesh.Mesh
 	files *boot.Files
-	turns *canary.Head
 }
 
 // New returns the Steps of a head.
 func New(m *mesh.Mesh, files *boot.Files) *Steps {
-	return &Steps{mesh: m, files: files, turns: newTurns(m)}
+	return &Steps{mesh: m, files: files}
 }
 
-// Deployments describes the nodes. A state has only the name of its node.
-func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) []api.Deployment {
-	site := boot.Site{Inventory: inv, Live: s.mesh.Serves}
+// Deployments describes the nodes for a rollout that tries some drafts. A state has only the name of its node.
+func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node, drafts canary.Drafts) []api.Deployment {
+	view := canary.NewView(inv, s.mesh.Clocks.Now(), drafts)
+	site := boot.Site{Inventory: drafts.Preview(inv), Live: s.mesh.Serves}
 	restarts := erasure.RestartsIn(inv)
 	all := make([]api.Deployment, len(nodes))
 	for i, n := range nodes {
@@ -56,11 +56,10 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 		if err := boot.Refusal(site, n); err != nil {
 			d.Refusal = err.Error()
 		}
-		if g, ok := inv.GroupByID(n.Group); ok {
-			if v, err := inv.IntendedVersion(g, n); err == nil {
-				d.Target = v.ID
-				d.Rollback = canary.Rollback(inv, g, n)
-			}
+		d.Standing = view.Standing(n)
+		d.Target = d.Standing.System.Version
+		if g, ok := inv.GroupByID(n.Group); ok && !d.Standing.Draft {
+			d.Rollback = canary.Rollback(inv, g, n)
 		}
 		if d.Netboot = netbootOf(inv, n); d.Netboot != "" {
 			d.Service, d.LocalBoot = true, false

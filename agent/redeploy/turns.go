@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
-func newTurns(m *mesh.Mesh) *canary.Head {
+// turnsOf returns the turns for a person, to whom the log credits promotions and rollbacks.
+func turnsOf(m *mesh.Mesh, by inventory.Asker) *canary.Head {
 	return &canary.Head{
 		Read: func(ctx context.Context) (*inventory.Inventory, time.Time, error) {
 			if err := m.Fresh(ctx); err != nil {
@@ -18,13 +18,13 @@ func newTurns(m *mesh.Mesh) *canary.Head {
 			}
 			return m.View(), m.Clocks.Now().UTC(), nil
 		},
-		Commit: func(ctx context.Context, c inventory.Command) error { return m.Do(ctx, m.ForPerson(), c) },
+		Commit: func(ctx context.Context, c inventory.Command) error { return m.Do(ctx, by, c) },
 	}
 }
 
 // EndLapsedTurns records the failures of canaries whose commands have ended, until ctx ends. The leader runs it.
 func (s *Steps) EndLapsedTurns(ctx context.Context) error {
-	lapses := canary.Lapses{Head: s.turns}
+	lapses := canary.Lapses{Head: turnsOf(s.mesh, s.mesh.ForPerson())}
 	for mesh.Sleep(ctx, canary.RenewInterval) {
 		if err := lapses.Check(ctx, s.mesh.View(), s.mesh.Clocks.Now().UTC()); err != nil && ctx.Err() == nil {
 			s.mesh.Log.Info("the result of a canary is not recorded yet", "err", err)
@@ -33,23 +33,9 @@ func (s *Steps) EndLapsedTurns(ctx context.Context) error {
 	return nil
 }
 
-// AddStandings completes deployments. If the caller asks for no turns, an unproven canary also becomes a refusal.
-func (s *Steps) AddStandings(inv *inventory.Inventory, all []api.Deployment, asksForTurns bool) {
-	view := canary.NewView(inv, s.mesh.Clocks.Now())
-	for i := range all {
-		d := &all[i]
-		n, _ := inv.Node(d.State.Name)
-		d.Standing = view.Standing(n)
-		d.Target = d.Standing.System.Version
-		if !asksForTurns && d.Refusal == "" {
-			d.Refusal = view.Refusal(n)
-		}
-	}
-}
-
 // Turns handles a request of a rollout.
-func (s *Steps) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error) {
-	return s.turns.Turns(ctx, r)
+func (s *Steps) Turns(ctx context.Context, by inventory.Asker, r canary.TurnRequest) (canary.Turns, error) {
+	return turnsOf(s.mesh, by).Turns(ctx, r)
 }
 
 // Busy returns those of the nodes on which a rollout works.

@@ -31,5 +31,8 @@ func clientFormat(r *http.Request) (format int, err error) {
 	if isLuna && format < inventory.PreviousFormat && !asksForRelease {
 		return 0, inventory.Errorf(inventory.KindRefused, "", "", "this luna is older than release 2.2.0, and cannot work with the heads: upgrade luna on this machine, or run the command on an upgraded head")
 	}
+	if isLuna && format < inventory.FormatGroupVersions && strings.HasSuffix(r.URL.Path, "/deployment") { // it would reset busy nodes
+		return 0, inventory.Errorf(inventory.KindRefused, "", "", "a redeployment needs luna 3.0.0 or later: upgrade luna on this machine, or run the command on a head")
+	}
 	return format, nil
 }

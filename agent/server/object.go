@@ -77,36 +77,20 @@ func networkOf(inv *inventory.Inventory, n *inventory.Network) api.Network {
 func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) api.OSImage {
 	r := api.OSImage{Name: o.Name, OSImageSettings: o.OSImageSettings, Versions: []api.Version{}, Tests: inventory.TestResults(inv, o.ID)}
 	boots, _ := inv.BootVersion(o.ID)
-	good, _ := inv.LastGoodVersion(o.ID)
 	uses := usesOf(inv, o.ID)
 	for _, v := range inv.SortedVersions(o.ID) {
 		use := uses[v.ID]
 		w := api.Version{
 			ID: v.ID, Created: v.Created, KernVer: v.KernVer, Arch: v.Arch, UnpackedSize: v.UnpackedSize, SHA256: v.Root.SHA256,
-			State: api.VersionReplicating, Heads: []string{}, OldInitrd: !v.TokenInInitrd, Serial: v.Serial, BuiltBy: v.BuiltBy,
+			Ready: v.Ready, Author: v.Author, Comment: v.Comment, FailedOn: canary.FailedOn(inv, v.ID),
+			Heads: []string{}, OldInitrd: !v.TokenInInitrd, Serial: v.Serial, BuiltBy: v.BuiltBy,
 			PinnedGroups: hostlist.Compress(use.Groups), PinnedNodes: hostlist.Compress(use.Nodes),
 			Running: hostlist.Compress(use.Running), Outdated: hostlist.Compress(use.Outdated),
 		}
 		for _, a := range v.Artifacts() {
 			w.Size += a.Size
 		}
-		setPromotions(&w, inv, o, v)
-		w.Comment = v.Comment
-		w.LastGood = good != nil && good.ID == v.ID
-		w.FailedOn = canary.FailedOn(inv, v.ID)
-		if w.FailedOn != "" {
-			w.Result = api.VersionFailed
-		} else if canary.IsProven(inv.Proof(v.ID)) {
-			w.Result = api.VersionProven
-		}
-		switch {
-		case boots != nil && boots.ID == v.ID:
-			w.State = api.VersionBoots
-		case o.IsRolledBack(v.ID):
-			w.State = api.VersionRolledBack
-		case v.Ready:
-			w.State = api.VersionReady
-		}
+		setState(&w, inv, o, v)
 		for _, id := range v.Holders {
 			if h, ok := inv.HeadByID(id); ok {
 				w.Heads = append(w.Heads, h.Name)

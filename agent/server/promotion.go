@@ -1,13 +1,14 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
+	"github.com/clustervision/luna/rollout/canary"
 	"github.com/clustervision/luna/rollout/targets"
 )
 
@@ -16,6 +17,9 @@ func promotionOf(inv *inventory.Inventory, name, version string) (c inventory.Pr
 	o, exists := inv.OSImage(name)
 	if !exists {
 		return c, inventory.NotFound("osimage", name)
+	}
+	if err := needUpgrade(inv); err != nil {
+		return c, err
 	}
 	c.OSImage = name
 	if version != "" {
@@ -26,39 +30,67 @@ func promotionOf(inv *inventory.Inventory, name, version string) (c inventory.Pr
 	if !exists {
 		return c, inventory.Errorf(inventory.KindRefused, "osimage", name, "osimage '%[1]s' has no version to promote: luna osimage build %[1]s", name)
 	}
+	if failedOn := canary.FailedOn(inv, newest.ID); failedOn != "" {
+		return c, inventory.Errorf(inventory.KindRefused, "osimage", name, "the newest version has failed on %s. To promote it anyway: luna osimage promote %s %s", failedOn, name, newest.ID)
+	}
 	c.Version = newest.ID
 	return c, nil
 }
 
-// describePromotion adds who gets the version, and the newer build that the next rollout would try.
+// rollbackOf returns the rollback of an osimage to a version. A version that is rolled back itself needs a promotion.
+func rollbackOf(inv *inventory.Inventory, o *inventory.OSImage, to string) (inventory.Command, error) {
+	id, err := inv.ExpandVersion(to)
+	if err := cmp.Or(needUpgrade(inv), err); err != nil {
+		return nil, err
+	}
+	if o.IsRolledBack(id) {
+		return promotionOf(inv, o.Name, id)
+	}
+	return canary.RollbackOf(inv, o, id)
+}
+
+// needUpgrade refuses to change the version of a group while the heads of the previous release would not follow.
+func needUpgrade(inv *inventory.Inventory) error {
+	if inv.Format() >= inventory.FormatGroupVersions {
+		return nil
+	}
+	return inventory.Errorf(inventory.KindRefused, "osimage", "", "promotions and rollbacks wait until all heads run this release: finish the upgrade, or pin a version")
+}
+
+// describePromotion adds who gets the version.
 func describePromotion(w *api.Written, inv *inventory.Inventory, c inventory.PromoteVersion) {
 	v, exists := inv.Version(c.Version)
 	if !exists {
 		return
 	}
-	text := fmt.Sprintf("version %s is promoted: %s", v.ID, targets.Audience(inv, v))
+	text := fmt.Sprintf("version %s is promoted: %s", canary.Describe(v), targets.Audience(inv, v))
 	if w.Entry == 0 {
 		text = "after this change, " + text
-	}
-	if newest, _ := inv.NewestVersion(v.Image); newest != nil && newest.ID != v.ID {
-		text += fmt.Sprintf("\nluna node redeploy tries the newer version %s, unless you add --promoted, or run: luna osimage rollback %s --to %s", newest.ID, c.OSImage, v.ID)
 	}
 	w.Notice = strings.TrimSpace(text + "\n" + w.Notice)
 }
 
-// setPromotions sets the fields about the promotions of a version.
-func setPromotions(w *api.Version, inv *inventory.Inventory, o *inventory.OSImage, v *inventory.ImageVersion) {
-	if !o.Staged {
-		return
-	}
-	w.Promoted = slices.Contains(inv.PromotedVersions(o, 0), v)
+// setState sets the state of a version, and the groups for which it is promoted now.
+func setState(w *api.Version, inv *inventory.Inventory, o *inventory.OSImage, v *inventory.ImageVersion) {
 	var groups []string
-	for g := range inv.Groups() {
-		unpinned := inventory.Group{ID: g.ID, OSImage: g.OSImage}
-		if intended, err := inv.IntendedVersion(&unpinned, nil); err == nil && intended == v {
+	for _, g := range inv.GroupsOf(o.ID) {
+		if promoted, _ := inv.PromotedVersion(g); promoted == v {
 			groups = append(groups, g.Name)
 		}
 	}
 	w.PromotedGroups = hostlist.Compress(groups)
-	w.Draft = groups == nil && inv.AwaitsCanary(v, &inventory.Group{OSImage: o.ID})
+	history := inv.Promotions(o.NewGroup())
+	wasPromoted := len(history.Without(v.ID)) < len(history) && !inv.IsDraft(v, o.NewGroup())
+	switch {
+	case o.IsRolledBack(v.ID):
+		w.State = api.VersionRolledBack
+	case w.FailedOn != "":
+		w.State = api.VersionFailed
+	case groups == nil && w.PinnedGroups+w.PinnedNodes != "":
+		w.State = api.VersionPinned
+	case groups != nil, wasPromoted:
+		w.State = api.VersionPromoted
+	default:
+		w.State = api.VersionDraft
+	}
 }

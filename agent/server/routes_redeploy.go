@@ -19,26 +19,27 @@ import (
 // redeployRoutes registers the steps of a redeployment. The client combines the steps, so the failure of a head does not end a rollout.
 func (s *Server) redeployRoutes() {
 	on(s, api.RoleOperator, "GET", "/v1/nodes/{name}/deployment", "Show what nodes run, and how to bring them to their target version", func(ctx context.Context, in *struct {
-		Name  string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
-		Kexec bool   `query:"kexec" doc:"the caller is going to use kexec, which needs the role admin"`
-		Turns bool   `query:"turns" doc:"the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system"`
-		Aim   string `query:"aim" doc:"the field aim of POST /v1/turns, as JSON. Without it, the target is the version of an ordinary boot"`
+		Name   string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
+		Kexec  bool   `query:"kexec" doc:"the caller is going to use kexec, which needs the role admin"`
+		Drafts string `query:"drafts" doc:"the field drafts of POST /v1/turns, as JSON"`
 	},
 	) ([]api.Deployment, error) {
 		if c := caller(ctx); in.Kexec && c.Role < api.RoleAdmin { // before the first restart
 			return nil, denied(c, api.RoleAdmin)
 		}
-		var aim inventory.Aim
-		if err := json.Unmarshal([]byte(cmp.Or(in.Aim, "{}")), &aim); err != nil {
-			return nil, inventory.Errorf(inventory.KindInvalid, "node", "", "the parameter aim is not a valid JSON object: %v", err)
+		var drafts canary.Drafts
+		if err := json.Unmarshal([]byte(cmp.Or(in.Drafts, "{}")), &drafts); err != nil {
+			return nil, inventory.Errorf(inventory.KindInvalid, "node", "", "the parameter drafts is not a valid JSON object: %v", err)
 		}
-		inv := s.Mesh.View().Aiming(aim)
+		inv := s.Mesh.View()
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err
 		}
-		all := s.Redeploy.Deployments(inv, nodes)
-		s.Redeploy.AddStandings(inv, all, in.Turns)
+		all := s.Redeploy.Deployments(inv, nodes, drafts)
+		for i := range all {
+			all[i].IsAdmin = caller(ctx).Role >= api.RoleAdmin
+		}
 		return s.withStates(ctx, all), nil
 	})
 	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, in *named) (api.Kexec, error) {
@@ -87,13 +88,14 @@ func (s *Server) redeployRoutes() {
 		return s.Redeploy.Busy(inv, nodes), nil
 	})
 	on(s, api.RoleOperator, "POST", "/v1/turns", "Record the results of a rollout, and ask which nodes may restart", func(ctx context.Context, in *body[canary.TurnRequest]) (canary.Turns, error) {
-		if in.Body.Overrule != nil && !in.Body.Plan {
-			if c := caller(ctx); c.Role < api.RoleAdmin {
-				return canary.Turns{}, denied(c, api.RoleAdmin)
-			}
+		overrules := in.Body.Overrule != nil && !in.Body.Plan
+		if c := caller(ctx); c.Role < api.RoleAdmin && (overrules || len(in.Body.Drafts) > 0) {
+			return canary.Turns{}, denied(c, api.RoleAdmin)
+		}
+		if overrules {
 			audit.Of(ctx).Begin("POST /v1/turns (overrule)", hostlist.Compress(in.Body.Overrule))
 		}
-		return s.Redeploy.Turns(ctx, in.Body)
+		return s.Redeploy.Turns(ctx, caller(ctx).Asker(), in.Body)
 	})
 }
 

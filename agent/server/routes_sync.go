@@ -29,7 +29,7 @@ func addReceipts(inv *inventory.Inventory, nodes []*inventory.Node, setups files
 
 // failedSettings returns the warnings about failed settings that a sync may spread.
 func failedSettings(inv *inventory.Inventory, nodes []*inventory.Node) (texts []string) {
-	view := canary.NewView(inv, time.Now())
+	view := canary.NewView(inv, time.Now(), nil)
 	for _, n := range nodes {
 		for _, w := range view.WarningsOf(n) {
 			if w.OfSettings && !slices.Contains(texts, w.Text) {

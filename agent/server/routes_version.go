@@ -2,10 +2,8 @@ package server
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
@@ -22,21 +20,25 @@ func (s *Server) versionRoutes() {
 	})
 	on(s, api.RoleAdmin, "POST", "/v1/osimages/{name}/rollback", "Let the nodes of an osimage boot an earlier version", func(ctx context.Context, in *struct {
 		Name string `path:"name"`
-		To   string `query:"to" doc:"ID of the version, or its beginning; by default the newest earlier version that has run and has not failed"`
+		To   string `query:"to" doc:"ID of the version, or its beginning; by default the one that was promoted before"`
 	},
 	) (*api.Written, error) {
 		before := s.Mesh.View()
-		r, err := inventory.RollbackOf(before, in.Name, in.To)
+		o, exists := before.OSImage(in.Name)
+		if !exists {
+			return nil, inventory.NotFound("osimage", in.Name)
+		}
+		c, err := rollbackOf(before, o, in.To)
 		if err != nil {
 			return nil, err
 		}
-		out, err := s.write(ctx, r.Change())
+		out, err := s.write(ctx, c)
 		if err == nil && (out.Entry != 0 || len(out.Changes) > 0) {
-			describeRollback(out, before, s.resultOf(ctx, r.Change()), r)
+			describeRollback(out, before, s.resultOf(ctx, c), o, c)
 		}
 		return out, err
 	})
-	on(s, api.RoleAdmin, "POST", "/v1/osimages/{name}/promote", "Promote a version of a staged osimage for all groups", func(ctx context.Context, in *struct {
+	on(s, api.RoleAdmin, "POST", "/v1/osimages/{name}/promote", "Promote a version of an osimage for all groups", func(ctx context.Context, in *struct {
 		Name    string `path:"name"`
 		Version string `query:"version" doc:"ID of the version, or its beginning; by default the newest version that is not rolled back"`
 	},
@@ -81,13 +83,11 @@ func (s *Server) resultOf(ctx context.Context, c inventory.Command) *inventory.I
 }
 
 // describeRollback adds the new boot version, and the nodes that still run the rolled-back versions.
-func describeRollback(w *api.Written, before, inv *inventory.Inventory, r inventory.Rollback) {
-	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, built at %s. The image directory does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
-	if r.Image.Staged {
-		lines[0] = targets.Moves(before, inv, r.Image.ID) + ". The image directory does not change"
-	}
+func describeRollback(w *api.Written, before, inv *inventory.Inventory, o *inventory.OSImage, c inventory.Command) {
+	lines := []string{targets.Moves(before, inv, o.ID) + ". The image directory does not change"}
 	uses := history.Uses(inv, inv.Nodes())
-	for _, id := range r.RolledBack {
+	r, _ := c.(inventory.RollBack)
+	for _, id := range r.Versions {
 		line := "version " + id + " is rolled back"
 		use := uses[id]
 		leaving, pinned := use.Running, []string(nil)
@@ -103,8 +103,8 @@ func describeRollback(w *api.Written, before, inv *inventory.Inventory, r invent
 		}
 		lines = append(lines, line)
 	}
-	if failedOn := canary.FailedOn(inv, r.To.ID); failedOn != "" && !r.Image.Staged {
-		lines[0] = fmt.Sprintf("version %s is the newest version of osimage '%s', but has failed on %s. While a good version exists, other nodes boot that one: see luna status", r.To.ID, r.Image.Name, failedOn)
+	if draft, exists := inv.Draft(o.NewGroup()); exists && !slices.Contains(r.Versions, draft.ID) {
+		lines = append(lines, "version "+canary.Describe(draft)+" stays a draft: add --promoted to luna node redeploy to leave it out")
 	}
 	if w.Entry == 0 {
 		lines[0] = "after this change, " + lines[0]

@@ -46,5 +46,5 @@ func settingsOf(inv *inventory.Inventory, states []state.NodeState) (all []api.S
 
 // failedChanges describes the failed versions and settings that nobody has corrected.
 func failedChanges(inv *inventory.Inventory, now time.Time) []finding.Warning {
-	return lists.Map(canary.NewView(inv, now).Warnings(), func(w canary.Warning) finding.Warning { return w.Warning })
+	return lists.Map(canary.NewView(inv, now, nil).Warnings(), func(w canary.Warning) finding.Warning { return w.Warning })
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/canary"
 	"github.com/clustervision/luna/rollout/outdated"
 )
 
@@ -205,7 +206,7 @@ func imagesOf(inv *inventory.Inventory) []api.ImageStatus {
 			return n.InMaintenance()
 		})
 		hostlist.Sort(s.Outdated)
-		if v, ok := inv.NewestVersion(o.ID); ok && inv.IsDraft(v, 0) {
+		if v, ok := inv.Draft(o.NewGroup()); ok && canary.FailedOn(inv, v.ID) == "" {
 			s.Draft = v.ID
 		}
 		if v, ok := inv.BootVersion(o.ID); ok {

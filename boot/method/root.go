@@ -52,10 +52,8 @@ func remedy(inv *inventory.Inventory, image *inventory.OSImage, isPinned bool) s
 	switch {
 	case usable >= 0 && isPinned:
 		return "change the pinned version to " + versions[usable].ID
-	case usable == 0 && image.Staged:
-		return "promote version " + versions[0].ID + " with luna node redeploy"
 	case usable == 0:
-		return "wait until the nodes boot version " + versions[0].ID
+		return "promote version " + versions[0].ID + " with luna node redeploy"
 	case len(versions) > 0 && image.IsRolledBack(versions[0].ID): // the image directory is probably that of the rolled-back version
 		text = "the newest version was rolled back, so repair the image directory, and " + text
 	}

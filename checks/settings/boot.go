@@ -2,9 +2,6 @@ package settings
 
 import (
 	"fmt"
-	"regexp"
-	"slices"
-	"strings"
 
 	"github.com/clustervision/luna/boot/method"
 	"github.com/clustervision/luna/internal/finding"
@@ -13,31 +10,9 @@ import (
 
 // This file has the faults of the settings that osimages, groups and nodes determine together: the version and the kernel options.
 
-var versionID = regexp.MustCompile(`^[0-9a-f]{16}$`)
-
-// ofRolledBack returns the faults of the rolled-back versions.
-func ofRolledBack(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
-	if o.RolledBack == "" {
-		return nil
-	}
-	for id := range strings.SplitSeq(o.RolledBack, ",") {
-		if !versionID.MatchString(id) {
-			text := fmt.Sprintf("osimage '%[1]s': '%.40[2]s' in withdrawn is not a version ID, which has 16 hex digits. To roll back a version: luna osimage rollback %[1]s", o.Name, id)
-			all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn ", id), refuseNew, nil})
-		}
-	}
-	_, boots := inv.NewestVersion(o.ID)
-	if !boots && slices.ContainsFunc(inv.SortedVersions(o.ID), func(v *inventory.ImageVersion) bool { return v.Ready }) {
-		text := fmt.Sprintf("all versions of osimage '%[1]s' that nodes could boot are withdrawn: luna osimage rollback %[1]s --to VERSION", o.Name)
-		all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn"), refuseNew, as(finding.AllRolledBack, finding.Subjects{"image": o.Name})})
-	}
-	return all
-}
-
-// ofPromotion returns a group whose nodes wait, because its staged osimage has only drafts.
+// ofPromotion returns a group whose nodes wait, because the heads have no version that was promoted for it.
 func ofPromotion(inv *inventory.Inventory, g *inventory.Group) []fault {
-	_, hasVersion := inv.NewestVersion(g.OSImage)
-	if _, err := inv.IntendedVersion(g, nil); err == nil || !hasVersion || g.Version != nil {
+	if _, isPromoted := inv.PromotedVersion(g); isPromoted || g.Version != nil || !inv.HasReadyVersion(g.OSImage) {
 		return nil
 	}
 	image, _ := inv.OSImageByID(g.OSImage) // exists, because it has a version
@@ -123,7 +98,7 @@ func ofRolledBackPins(inv *inventory.Inventory, s scope) []fault {
 			return nil
 		}
 		text := fmt.Sprintf("a pin has priority over the rollback, so version %s still boots on %s %s. To remove a pin, set version= without a value", *pin, object, names)
-		return []fault{{object, name, text, object + " " + name + " withdrawn " + *pin, advice, nil}}
+		return []fault{{object, name, text, object + " " + name + " rolled back " + *pin, advice, nil}}
 	}
 	all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return of(g, "group", g.Name, g.Version) })
 	for _, n := range s.ownBoot() {

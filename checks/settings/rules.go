@@ -38,7 +38,6 @@ var settingRules = []rule{
 	{"name servers", eachGroup(ofNameServers)},
 	{"foreign name servers", ofForeignNameServers},
 	{"pins and kernel options", ofBoots},
-	{"withdrawn versions", eachOSImage(ofRolledBack)},
 	{"not promoted", eachGroup(ofPromotion)},
 	{"fips", ofFIPS},
 	{"mac addresses", ofMACs},
@@ -62,7 +61,7 @@ var settingRules = []rule{
 	{"netboot entries", ofNetboots},
 	{"netboot options", ofNetbootOptions},
 	{"netboot with secure boot", ofSelections},
-	{"withdrawn pin", ofRolledBackPins},
+	{"rolled-back pin", ofRolledBackPins},
 	{"frontend_port", ofPort},
 }
 

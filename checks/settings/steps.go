@@ -6,12 +6,13 @@ import (
 	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/rollout/canary"
 )
 
 // This file has the rules about the next steps of a setup.
 
 func ofNotBuilt(inv *inventory.Inventory, o *inventory.OSImage) []fault {
-	if _, ok := inv.NewestVersion(o.ID); ok {
+	if inv.HasReadyVersion(o.ID) {
 		return nil
 	}
 	text := fmt.Sprintf("osimage '%[1]s' has no version that nodes can boot: luna osimage build %[1]s", o.Name)
@@ -21,7 +22,7 @@ func ofNotBuilt(inv *inventory.Inventory, o *inventory.OSImage) []fault {
 // ofLag returns a group that has not yet had a canary for the version that other groups boot.
 func ofLag(inv *inventory.Inventory, g *inventory.Group) []fault {
 	latest, exists := inv.BootVersion(g.OSImage)
-	if !exists || g.Version != nil || !inv.AwaitsCanary(latest, g) || inv.Proof(latest.ID).HasFailed(g.ID) || inv.CountNodes(g.ID) == 0 {
+	if !exists || g.Version != nil || !inv.IsDraft(latest, g) || canary.HasFailed(inv.Proof(latest.ID), g.ID) || inv.CountNodes(g.ID) == 0 {
 		return nil
 	}
 	return plain(advice, fmt.Sprintf("version %[1]s is promoted for other groups, but not yet for group '%[2]s': luna node redeploy %%%[2]s --version %[1]s", latest.ID, g.Name))

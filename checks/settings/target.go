@@ -27,8 +27,8 @@ func eachTarget(find func(target) []fault) finder {
 			return nil // other rules report a missing version
 		}
 		all := find(target{inv, g, n, v})
-		draft, _ := inv.NewestVersion(g.OSImage)
-		if all == nil || draft == nil || !inv.AwaitsCanary(draft, g) || find(target{inv, g, n, draft}) != nil {
+		draft, hasDraft := inv.Draft(g)
+		if all == nil || !hasDraft || find(target{inv, g, n, draft}) != nil {
 			return all
 		}
 		for i := range all {

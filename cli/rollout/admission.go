@@ -25,7 +25,7 @@ func (r *rollout) ask(ctx context.Context, request canary.TurnRequest) (canary.T
 	request.Kexec = r.Kexec
 	request.Check = r.checkDigest()
 	request.Tests = r.tests()
-	request.Aim = r.aim
+	request.Drafts = r.drafts
 	request.Keys = r.cluster.Keys()
 	return patiently(ctx, r.noHead, func() (canary.Turns, error) {
 		request.Patient = r.isPatient
@@ -112,20 +112,6 @@ func (r *rollout) overcome(ctx context.Context, obstacles []canary.TurnObstacle)
 func (r *rollout) retry(obstacles []canary.TurnObstacle) (found bool) {
 	for _, o := range obstacles {
 		if n := r.byName[o.Node]; n != nil && o.Retry && !o.ByCheck && n.tryAgain() {
-			found = true
-		}
-	}
-	return found
-}
-
-// retryBeforeGoingBack does the same before a node would restart into the last good version, because the failed one may still pass.
-func (r *rollout) retryBeforeGoingBack(open []*node) (found bool) {
-	goesBack := func(n *node) bool { return n.api.Standing.Withheld != "" && n.api.Standing.Withheld != n.To }
-	if !slices.ContainsFunc(open, goesBack) {
-		return false
-	}
-	for _, n := range r.nodes {
-		if n.api.Standing.Blocks && !n.api.LocalBoot && n.tryAgain() {
 			found = true
 		}
 	}

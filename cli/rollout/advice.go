@@ -3,11 +3,10 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 
-	"github.com/clustervision/luna/internal/plural"
-	"github.com/clustervision/luna/internal/released"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/rollout/canary"
 )
@@ -16,14 +15,10 @@ import (
 func (r *rollout) advise(ctx context.Context) []string {
 	r.readFailures(ctx, r.in(Failed))
 	var blamed []*node
-	for _, n := range r.nodes {
-		if n.State == Failed && n.afterwards.Draft {
-			n.Notes = append(n.Notes, n.wayOutOfDraft())
-		}
-		isHeldBack := n.State == Pending && n.api.Standing != nil && n.api.Standing.Withheld != ""
-		if isHeldBack || (n.State == Failed && r.blamesVersion(n)) {
+	for _, n := range r.in(Failed) {
+		if n.afterwards.Change == inventory.ChangesVersion && !n.afterwards.Excused {
 			blamed = append(blamed, n)
-		} else if note := causeOf(n); n.State == Failed && note != "" {
+		} else if note := causeOf(n); note != "" {
 			n.Notes = append(n.Notes, note)
 		}
 	}
@@ -35,7 +30,7 @@ func (r *rollout) readFailures(ctx context.Context, failed []*node) {
 	if failed == nil {
 		return
 	}
-	all, _ := r.cluster.Deployments(ctx, hostlistOf(failed), false, r.aim)
+	all, _ := r.cluster.Deployments(ctx, hostlistOf(failed), false, r.drafts)
 	for _, d := range all {
 		if n := r.byName[d.State.Name]; n != nil && d.Standing != nil {
 			n.afterwards = *d.Standing
@@ -45,102 +40,43 @@ func (r *rollout) readFailures(ctx context.Context, failed []*node) {
 	}
 }
 
-func (n *node) wayOutOfDraft() string {
-	command := "`luna node redeploy " + n.Node + " --promoted`"
-	if n.isInstalled {
-		command = "`luna node reinstall " + n.Node + "` and then " + command
-	}
-	return "the version is a draft, so other nodes do not boot it. To return to the promoted version, run " + command
-}
-
-// blamesVersion reports whether the target version is the probable cause of a failure.
-func (r *rollout) blamesVersion(n *node) bool {
-	if n.afterwards.Excused {
-		return false
-	}
-	switch inventory.Suspect(n.afterwards.Suspect) {
-	case inventory.SuspectVersion, inventory.SuspectVersionInGroup:
-		return true
-	case inventory.SuspectSettings, inventory.SuspectMachine:
-		return false
-	}
-	// The heads cannot tell, or are too old.
-	s := n.api.Standing
-	runsElsewhere := slices.ContainsFunc(s.Peers, func(p canary.GroupPeer) bool { return p.Version == n.To })
-	switch {
-	case n.failure == noBoot, s.Proven:
-		return false
-	case n.From != n.To && n.From != "":
-		return true
-	case s.State().MayBeBroken(): // an earlier command has brought the version
-		return !runsElsewhere
-	}
-	return !r.Force && !r.Settings && n.action != test // the node has never ended its boot
-}
-
 // causeOf returns a note about a failure that a rollback would not correct, or "".
 func causeOf(n *node) string {
-	setAside := "To leave the node out until it is repaired, run `luna node set " + n.Node + " maintenance=broken`"
-	others := plural.Count(n.afterwards.Others, "other node runs this version", "other nodes run this version")
-	switch suspect := inventory.Suspect(n.afterwards.Suspect); {
-	case suspect == inventory.SuspectSettings:
-		return "the version has worked before, so suspect the changed settings. Every node that boots gets them until you correct them"
-	case n.api.State.Maintenance != "":
-		return ""
-	case suspect == inventory.SuspectMachine && n.failure != noBoot && n.afterwards.Others > 0:
-		return others + ", so suspect the machine. " + setAside
-	case suspect == inventory.SuspectMachine:
-		return "the failure concerns only this machine. " + setAside
-	case !n.afterwards.Excused:
+	switch s := n.afterwards; {
+	case s.Damaged:
+		return "the version was not new to the node, so suspect its settings. Every node that boots gets them until you correct them"
+	case n.api.State.Maintenance != "", s.Failure == "":
 		return ""
 	}
-	note := "the node was not healthy before, so its failure does not count against the change. " + setAside
-	if n.From == n.To && !n.afterwards.Proven && n.rollback != "" {
-		note += ". If other nodes with this version have the same fault, run `" + n.rollback + "`"
-	}
-	return note
+	return "the failure does not count against the change. To leave the node out until it is repaired, run `luna node set " + n.Node + " maintenance=broken`"
 }
 
-// rollback returns the commands that take back the versions of some nodes, and redeploy the nodes that have got these versions.
+// rollback returns the commands that take back the versions of some nodes, and redeploy the nodes that have got these versions. A group
+// that lacks the version anyway needs only the latter.
 func (r *rollout) rollback(blamed []*node) (commands []string) {
-	bad := map[string]bool{}
+	isBad := map[string]bool{}
 	for _, n := range blamed {
-		c := n.rollbackCommand()
-		// One rollback serves a whole osimage, but each pin needs its own command.
-		isDone := bad[n.To] && slices.ContainsFunc(commands, isImageRollback) && isImageRollback(c)
-		if c != "" && !n.api.LocalBoot && !isDone && !slices.Contains(commands, c) {
-			commands = append(commands, c)
-			bad[n.To] = true
+		isLeft := n.afterwards.Draft || n.afterwards.System.Version != n.To
+		if !isLeft && n.rollback != "" {
+			commands = lists.AppendNew(commands, n.rollback)
 		}
+		isBad[n.To] = isBad[n.To] || isLeft || n.rollback != ""
 	}
 	touched := only(r.nodes, func(n *node) bool {
-		return bad[n.To] && slices.Contains([]string{Failed, Redeployed, Current}, n.State)
+		return isBad[n.To] && slices.Contains([]string{Failed, Redeployed, Current}, n.State)
 	})
 	if touched == nil {
 		return commands
+	}
+	if stateful := only(touched, func(n *node) bool { return n.isInstalled }); stateful != nil {
+		commands = append(commands, "luna node reinstall "+hostlistOf(stateful))
 	}
 	again := "luna node redeploy " + hostlistOf(touched)
 	if r.Kexec {
 		again += " --kexec"
 	}
-	if slices.ContainsFunc(touched, func(n *node) bool { return n.api.Standing.Staged }) { // the newest version may be a draft for their group
-		again += " --promoted"
-	}
-	if stateful := only(touched, func(n *node) bool { return n.isInstalled }); stateful != nil {
-		commands = append(commands, "luna node reinstall "+hostlistOf(stateful))
-	}
 	return append(commands, again)
 }
-
-// rollbackCommand prefers the command from after the failure, unless a build has replaced the version since then.
-func (n *node) rollbackCommand() string {
-	if n.afterwards.System.Version == n.To {
-		return n.rollback
-	}
-	return n.api.Rollback
-}
-
-func isImageRollback(command string) bool { return strings.HasPrefix(command, released.ImageRollback) }
 
 // explain returns why a canary stops the rollout, and the ways out.
 func (r *rollout) explain(o canary.TurnObstacle) string {
@@ -153,13 +89,17 @@ func (r *rollout) explain(o canary.TurnObstacle) string {
 	default:
 		text = fmt.Sprintf("the canary %s has no result for version %s, because its command has ended. ", o.Node, o.Version)
 	}
+	again := "luna node redeploy " + o.Node
+	if slices.Contains(slices.Collect(maps.Values(r.drafts)), o.Version) {
+		again += " --version " + o.Version
+	}
 	switch {
 	case o.Retry && o.Test == canary.TestScheduler:
-		text += "Correct the cause and run `luna node redeploy " + o.Node + r.sameAim + "`, or revert the change. Then reboot the node through Slurm. "
+		text += "Correct the cause and run `" + again + "`, or revert the change. Then reboot the node through Slurm. "
 	case o.Retry && o.ByCheck:
-		text += "Run `luna node redeploy " + o.Node + r.sameAim + " --force` with the same --check, or revert the change. "
+		text += "Run `" + again + " --force` with the same --check, or revert the change. "
 	case o.Retry:
-		text += "Run `luna node redeploy " + o.Node + r.sameAim + " --force` to try again, or revert the change. "
+		text += "Run `" + again + " --force` to try again, or revert the change. "
 	}
 	return text + "With --overrule, another node becomes the canary"
 }

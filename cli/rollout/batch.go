@@ -122,13 +122,6 @@ func (b *batch) handle(e event) {
 	delete(b.open, n)
 	n.Result = e.ended.Result
 	n.mustRestart = e.ended.mustRestart
-	n.installed = ""
-	if e.ended.record.Outcome == canary.OutcomeHealthy && e.ended.record.Restarted {
-		n.installed = e.ended.node.State.Version
-	}
-	if e.ended.lack != nil {
-		n.failure = e.ended.lack.kind
-	}
 	if e.ended.record.Outcome != "" {
 		b.results = append(b.results, e.ended.record)
 	}
@@ -175,7 +168,7 @@ func (b *batch) renew(open []*node) {
 		return
 	}
 	b.renewed = time.Now()
-	renewsAll := time.Since(b.held) >= holdInterval && b.aim.Kept != nil
+	renewsAll := time.Since(b.held) >= holdInterval
 	if renewsAll {
 		b.held = time.Now()
 	}

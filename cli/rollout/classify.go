@@ -27,9 +27,6 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 	var nodes []*node
 	for _, d := range all {
 		n := r.byName[d.State.Name]
-		if r.Overrule && r.DryRun {
-			d = asOverruled(d)
-		}
 		n.api = d
 		n.To = d.Target
 		n.Canary = false
@@ -57,26 +54,12 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 	return open, tested
 }
 
-// asOverruled describes a node as the heads would after --overrule.
-func asOverruled(d api.Deployment) api.Deployment {
-	s := *d.Standing
-	if s.Withheld != "" {
-		d.Target = s.Withheld
-		s.System.Version = s.Withheld
-		s.Withheld = ""
-		s.Draft = s.Kept.Draft
-	}
-	s.Blocks = false
-	d.Standing = &s
-	return d
-}
-
 const bootsEntry = "the node boots netboot entry "
 
 // decide returns Pending for a node that needs a turn. The first rule that applies decides.
 func (r *rollout) decide(n *node) (nodeState, reason string) {
 	d := n.api
-	history := d.Standing.State()
+	history := d.Standing.State
 	hasTarget := d.Target != "" && d.Target == cmp.Or(d.State.Version, d.Standing.Restored)
 	switch {
 	case d.State.Maintenance != "" && !r.namesOne:
@@ -91,8 +74,6 @@ func (r *rollout) decide(n *node) (nodeState, reason string) {
 		return Missed, n.access.stranger.Error()
 	case r.Version != "" && d.Standing.Group == "":
 		return Skipped, "the node is pinned to version " + d.Target
-	case d.Standing.Newer != "" && !d.LocalBoot:
-		return Skipped, "the node has got the newer version " + d.Standing.Newer + " meanwhile"
 	case r.Force:
 		return Pending, ""
 	case d.State.State == state.Off:
@@ -105,8 +86,6 @@ func (r *rollout) decide(n *node) (nodeState, reason string) {
 		return n.decideLocal()
 	case hasTarget && d.State.State == state.Down && !history.MayBeBroken():
 		return Skipped, "the node has its target version, but is down"
-	case d.Standing.Withheld != "": // the heads answer with the failed canary, or let the node go back to the last good version
-		return Pending, ""
 	case r.needsSettings(d), needsPromotion(d):
 		return Pending, ""
 	case hasTarget && d.Standing.Restored != "" && d.State.State != state.Booting:
@@ -167,7 +146,7 @@ func (r *rollout) actionOf(n *node) action {
 		return restart
 	case d.State.State == state.Booting:
 		return wait
-	case r.Force, isReinstalled(d), r.needsSettings(d), needsPromotion(d) && d.Standing.State() != canary.Unverified:
+	case r.Force, isReinstalled(d), r.needsSettings(d), needsPromotion(d) && d.Standing.State != canary.Unverified:
 		return restart
 	case n.isCurrent(), isStarting, d.LocalBoot:
 		return wait
@@ -212,17 +191,17 @@ func (n *node) neededHealth(ctx context.Context, peers *peers) state.Health {
 	if !n.access.hasLogin {
 		health.Login = s.Check == canary.TestLogin || (health.Login && peers.showRightKeys(ctx, n))
 	}
-	if n.access.hasSSH() || s.State().MayBeBroken() || len(s.Peers) == 0 {
+	if n.access.hasSSH() || s.State.MayBeBroken() || len(s.Peers) == 0 {
 		return health
 	}
-	mayHaveHadSSH := health.SSH || s.State() == canary.Fresh
+	mayHaveHadSSH := health.SSH || s.State == canary.Fresh
 	health.SSH = n.hasLostSSH() || (mayHaveHadSSH && peers.answer(ctx, s.Peers))
 	return health
 }
 
 // mayRetry reports whether the last turn of a node has no good result, and a restart may have another result.
 func mayRetry(d api.Deployment) bool {
-	history := d.Standing.State()
+	history := d.Standing.State
 	return history == canary.Retryable || (history.IsOpen() && !d.LocalBoot)
 }
 
@@ -231,7 +210,7 @@ func mayRetry(d api.Deployment) bool {
 func (n *node) rank() int {
 	s := n.api.State
 	switch {
-	case n.api.Standing.Damaged, n.api.Standing.State().IsOpen():
+	case n.api.Standing.Damaged, n.api.Standing.State.IsOpen():
 		return 0
 	case n.api.Standing.Failure != "", n.wasOverruled:
 		return 4
@@ -248,7 +227,7 @@ func (n *node) qualify() {
 	if n.State != Current {
 		return
 	}
-	if n.api.Standing.Blocks {
+	if n.api.Standing.Blocks && !n.wasOverruled {
 		n.Notes = append(n.Notes, "the version counts as failed until this canary has restarted and is healthy: add --force")
 	}
 	const lacks = "the node has its target version, but older "

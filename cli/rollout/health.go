@@ -102,30 +102,3 @@ func (t *turn) lacks(ctx context.Context) *failure {
 	t.survey = e.survey
 	return e.lack
 }
-
-// goodPeer returns a node of the group that runs the version of a failed canary, and passes the test that the canary has failed.
-// The version is then not the cause. The command in --check runs only on selected nodes.
-func (t *turn) goodPeer(ctx context.Context, failedTest string) string {
-	o := t.Options
-	if failedTest != testCheck {
-		o.Check = ""
-	}
-	if failedTest != canary.TestScheduler {
-		o.Accepted = nil
-	}
-	peers := t.node.Standing.Peers
-	found := slices.IndexFunc(peers, func(p canary.GroupPeer) bool {
-		if p.Version != t.To || (o.Check != "" && !t.isSelected(p.Name)) {
-			return false
-		}
-		all, err := t.cluster.Deployments(ctx, p.Name, false, t.aim)
-		if err != nil || len(all) != 1 || all[0].State.Version != t.To || !state.MayRun(all[0].State) {
-			return false
-		}
-		return o.examine(ctx, t.cluster, all[0], t.health).lack == nil
-	})
-	if found < 0 {
-		return ""
-	}
-	return peers[found].Name
-}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
@@ -100,7 +99,7 @@ func (p *peers) showRightKeys(ctx context.Context, n *node) bool {
 		if !p.answer(ctx, []canary.GroupPeer{peer}) {
 			return false
 		}
-		all, err := p.cluster.Deployments(ctx, peer.Name, false, inventory.Aim{}) // has the host keys
+		all, err := p.cluster.Deployments(ctx, peer.Name, false, nil) // has the host keys
 		if err != nil || len(all) != 1 {
 			return false
 		}

@@ -58,8 +58,8 @@ func fresh[T any](head api.Client, ask func(*api.Client) (T, error)) (T, error) 
 }
 
 // Deployments implements Cluster.
-func (r *Remote) Deployments(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]api.Deployment, error) {
-	return fresh(*r.Head, func(c *api.Client) ([]api.Deployment, error) { return c.DeploymentsFor(ctx, nodes, kexec, aim) })
+func (r *Remote) Deployments(ctx context.Context, nodes string, kexec bool, drafts canary.Drafts) ([]api.Deployment, error) {
+	return fresh(*r.Head, func(c *api.Client) ([]api.Deployment, error) { return c.Deployments(ctx, nodes, kexec, drafts) })
 }
 
 // States implements Cluster.

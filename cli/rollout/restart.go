@@ -94,7 +94,7 @@ func (t *turn) afterKexec(ctx context.Context, failed error) error {
 	}
 	t.record.NoKexec = failed.Error()
 	if t.Canary { // the command may be killed during the second boot
-		request := canary.TurnRequest{Rollout: t.rollout, Check: t.checkDigest(), Aim: t.aim, Results: []canary.TurnResult{t.result(canary.OutcomeRunning)}}
+		request := canary.TurnRequest{Rollout: t.rollout, Check: t.checkDigest(), Drafts: t.drafts, Results: []canary.TurnResult{t.result(canary.OutcomeRunning)}}
 		if _, err := patiently(ctx, func(string) {}, func() (canary.Turns, error) { return t.cluster.Turns(ctx, request) }); err != nil {
 			return failed
 		}
@@ -107,7 +107,7 @@ func (t *turn) secondBoot(ctx context.Context, failed error) error {
 	if !t.node.BMC || failureOf(failed).kind == final {
 		return failed
 	}
-	all, err := patiently(ctx, func(string) {}, func() ([]api.Deployment, error) { return t.cluster.Deployments(ctx, t.Node, false, t.aim) })
+	all, err := patiently(ctx, func(string) {}, func() ([]api.Deployment, error) { return t.cluster.Deployments(ctx, t.Node, false, t.drafts) })
 	if err != nil || all[0].Standing == nil || all[0].Netboot != "" {
 		return failed
 	}

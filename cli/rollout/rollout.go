@@ -2,16 +2,16 @@
 //
 // The heads decide which nodes may restart, and keep the results: see package canary. Before each batch, the rollout reads the
 // nodes again. So a repeated rollout continues an interrupted one, and a change of settings during a rollout gets its own canary. A
-// build does not change a rollout: see aim.go.
+// build does not change a rollout: see versions.go.
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clustervision/luna/api"
@@ -44,8 +44,8 @@ type Options struct {
 	Settings    bool   // also restart nodes whose settings differ in more than files and accounts, or are unknown
 	Check       string // command that must succeed on a current node, and on a node before the node has returned
 	Overrule    bool   // forget the failures of the nodes and of their target systems first
-	Promoted    bool   // stay on the promoted versions of staged osimages, and try no draft
-	Version     string // the draft to try in place of the newest one
+	Promoted    bool   // try no draft
+	Version     string // the draft to try, or the beginning of its ID
 	DryRun      bool
 	// Clean says whether running systems shut down before a restart. With nil, those do that keep data on their disks.
 	Clean           *bool
@@ -67,7 +67,7 @@ func (r Rejection) Error() string { return string(r) }
 
 // Cluster is the heads and the nodes. [Remote] is the implementation outside of tests.
 type Cluster interface {
-	Deployments(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]api.Deployment, error)
+	Deployments(ctx context.Context, nodes string, kexec bool, drafts canary.Drafts) ([]api.Deployment, error)
 	// States fails if the answer may be stale.
 	States(ctx context.Context, nodes string) ([]state.NodeState, error)
 	// Turns records results, and asks which nodes may restart.
@@ -104,9 +104,8 @@ type rollout struct {
 	missed    []*node // canaries in a row that could not be restarted
 	waitsFor  string  // nodes of other rollouts, as last announced
 
-	aim        inventory.Aim
-	sameAim    string   // the option with which a command in the advice gets the same versions, or ""
-	samples    []string // a node of each group in the aim
+	drafts     canary.Drafts           // chosen, and not promoted yet
+	versions   map[string]groupVersion // by the name of the group
 	promotions []Promotion
 }
 
@@ -118,15 +117,13 @@ type node struct {
 	action action
 	turn   canary.Turn
 
-	installed   string // the version with which the node has returned healthy from its last restart, or ""
-	mustRestart bool   // although the node is current or booting
-	isRetried   bool   // the node is a canary that has had its second turn
+	mustRestart bool // although the node is current or booting
+	isRetried   bool // the node is a canary that has had its second turn
 
 	isUnwell     bool // a current node looks broken, and no change is known to be the cause
 	wasOverruled bool // --overrule has deleted a failure of the node
 
 	// After a failure:
-	failure     failureKind
 	afterwards  canary.Standing
 	rollback    string
 	isInstalled bool // on its disk, so that a restart installs nothing
@@ -143,7 +140,9 @@ func Run(ctx context.Context, c Cluster, selection string, o Options, progress f
 		stopped, err = r.step(ctx)
 	}
 	if err == nil {
-		stopped = cmp.Or(r.conclude(ctx), stopped)
+		if changed := r.conclude(ctx); changed != "" && changed != stopped {
+			stopped = strings.TrimPrefix(stopped+"; "+changed, "; ")
+		}
 	}
 	report := Report{Nodes: make([]Result, len(r.nodes)), Stopped: stopped, Promoted: r.promotions}
 	switch {
@@ -165,7 +164,7 @@ func Run(ctx context.Context, c Cluster, selection string, o Options, progress f
 
 // begin selects the nodes.
 func (r *rollout) begin(ctx context.Context, selection string) error {
-	all, err := r.cluster.Deployments(ctx, selection, r.Kexec, r.aim)
+	all, err := r.cluster.Deployments(ctx, selection, r.Kexec, r.drafts)
 	if err != nil || len(all) == 0 {
 		return err
 	}
@@ -178,7 +177,7 @@ func (r *rollout) begin(ctx context.Context, selection string) error {
 		r.nodes = append(r.nodes, n)
 		r.byName[n.Node] = n
 	}
-	if all, err = r.takeAim(ctx, all); err != nil {
+	if err := r.choose(selection, all); err != nil {
 		return err
 	}
 	r.warn(all)
@@ -226,13 +225,10 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 	if err != nil {
 		return "", err
 	}
-	if recalled := r.keep(all); recalled != "" {
-		return recalled, nil
+	if changed := r.follow(all); changed != "" {
+		return changed, nil
 	}
 	open, batch := r.classify(ctx, all)
-	if batch == nil && r.retryBeforeGoingBack(open) {
-		return "", nil
-	}
 	if r.DryRun {
 		return r.plan(ctx, open)
 	}
@@ -256,18 +252,18 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 
 // read describes nodes, and waits for a head if necessary.
 func (r *rollout) read(ctx context.Context, nodes string) ([]api.Deployment, error) {
-	all, err := patiently(ctx, r.noHead, func() ([]api.Deployment, error) { return r.cluster.Deployments(ctx, nodes, r.Kexec, r.aim) })
+	all, err := patiently(ctx, r.noHead, func() ([]api.Deployment, error) { return r.cluster.Deployments(ctx, nodes, r.Kexec, r.drafts) })
 	if err != nil {
 		return nil, err
 	}
 	return all, checkStandings(all)
 }
 
-// checkStandings refuses a cluster in which a head from before the previous release holds back the format.
+// checkStandings refuses a cluster in which a head of an earlier release holds back the format.
 func checkStandings(all []api.Deployment) error {
 	for _, d := range all {
-		if d.Standing == nil || d.Standing.Format < inventory.PreviousFormat {
-			return inventory.Errorf(inventory.KindRefused, "node", "", "a head is older than release 2.2.0: upgrade it first. luna status shows the releases")
+		if d.Standing == nil || d.Standing.Format < inventory.FormatGroupVersions {
+			return inventory.Errorf(inventory.KindRefused, "node", "", "redeployments wait until all heads run this release: finish the upgrade. luna status shows the releases")
 		}
 	}
 	return nil

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
@@ -52,13 +51,12 @@ func failureOf(err error) failure {
 type turn struct {
 	Options
 	Result
-	rollout    string
-	aim        inventory.Aim
-	cluster    Cluster
-	isSelected func(node string) bool
-	seen       <-chan observation
-	tell       func(note string)
-	report     func(canary.TurnResult) // sends a result before the end of the turn
+	rollout string
+	drafts  canary.Drafts
+	cluster Cluster
+	seen    <-chan observation
+	tell    func(note string)
+	report  func(canary.TurnResult) // sends a result before the end of the turn
 
 	node    api.Deployment // State is the last observation
 	action  action
@@ -74,10 +72,9 @@ type turn struct {
 
 func (r *rollout) newTurn(n *node, seen <-chan observation, events chan<- event) *turn {
 	t := &turn{
-		Options: r.Options, Result: n.Result, rollout: r.id, aim: r.aim, cluster: r.cluster, seen: seen,
+		Options: r.Options, Result: n.Result, rollout: r.id, drafts: r.drafts, cluster: r.cluster, seen: seen,
 		node: n.api, action: n.action, granted: n.turn, health: n.turn.Health, before: n.access, record: canary.TurnResult{Node: n.Node},
 	}
-	t.isSelected = func(name string) bool { return r.byName[name] != nil }
 	t.tell = func(note string) { events <- event{node: n, note: note} }
 	t.report = func(result canary.TurnResult) { events <- event{node: n, result: &result} }
 	if n.action != test {
@@ -141,9 +138,6 @@ func (t *turn) succeed(first state.NodeState) {
 		return
 	}
 	t.To = now.Version
-	if failed := t.node.Standing.Withheld; failed != "" {
-		t.Notes = append(t.Notes, "this is the last good version, because version "+failed+" has failed")
-	}
 	for problem := range strings.Lines(now.Incomplete) {
 		t.Notes = append(t.Notes, "an old problem remains: "+strings.TrimSpace(problem))
 	}
@@ -168,14 +162,9 @@ func (t *turn) afterRestart() string {
 	return Failed
 }
 
-// hasOtherVersion reports whether the node runs another version than that of the turn. Heads of an earlier format hold no version for
-// a turn, so there the node needs the newest one.
+// hasOtherVersion reports whether the node runs another version than that of the turn.
 func (t *turn) hasOtherVersion() bool {
-	now := t.node.State
-	if t.node.Standing.Kept.Version == "" {
-		return now.Outdated
-	}
-	return now.Version != "" && now.Version != t.To
+	return t.node.State.Version != "" && t.node.State.Version != t.To
 }
 
 // afterWait returns the state of a healthy node whose boot began before the turn.
@@ -202,7 +191,7 @@ func (t *turn) afterWait(first state.NodeState) string {
 // fail sets the result of a node that has not returned.
 func (t *turn) fail(ctx context.Context, err error, first state.NodeState) {
 	t.record.Outcome = canary.OutcomeUntouched
-	if t.Method != "" || t.node.Standing.State().IsOpen() {
+	if t.Method != "" || t.node.Standing.State.IsOpen() {
 		t.record = t.result(canary.OutcomeInterrupted)
 	}
 	f := failureOf(err)
@@ -223,9 +212,6 @@ func (t *turn) fail(ctx context.Context, err error, first state.NodeState) {
 	default:
 		t.lack = &f
 		t.setFailed(err.Error())
-		if t.Canary && f.kind != noBoot {
-			t.record.GoodPeer = t.goodPeer(ctx, f.test)
-		}
 		if t.mustRestart {
 			t.State = Pending
 		}

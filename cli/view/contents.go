@@ -118,11 +118,3 @@ var PackageList = List([]string{"Package", "Version", "Arch", "Image versions", 
 	}
 	return []any{p.Name, p.Version, p.Arch, strings.Join(ids, ","), nodes}
 })
-
-// withComment returns the cell with the notes of a version. Unlike the notes, the comment keeps its words in each style.
-func withComment(notes released, comment string) any {
-	if comment == "" {
-		return notes
-	}
-	return plainCell(notes) + "; comment: " + comment
-}

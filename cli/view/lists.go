@@ -58,7 +58,7 @@ var OSImageList = List([]string{"Name", "Version", "Kernel", "Path"}, func(o api
 
 func bootVersion(o api.OSImage) (api.Version, bool) {
 	for _, v := range o.Versions {
-		if v.State == api.VersionBoots {
+		if o.Torrent != nil && v.ID == *o.Torrent {
 			return v, true
 		}
 	}
@@ -70,10 +70,10 @@ func shortID(id string) string { return fmt.Sprintf("%.8s", id) }
 
 // VersionList returns the table of luna osimage versions.
 func VersionList(versions []api.Version) *Table {
-	t := &Table{Header: []string{"Version", "Built", "Size", "State", "Heads", "Notes"}}
-	for i, v := range versions {
-		notes := append([]string{"kernel " + v.KernVer}, versionNotes(v, i == 0)...)
-		t.Add(shortID(v.ID), shortTime(v.Created), size(v.Size), released(versionState(v)), hostlist.Compress(v.Heads), withComment(released(strings.Join(notes, "; ")), v.Comment))
+	t := &Table{Header: []string{"Version", "Built", "Author", "Kernel", "Size", "State", "Heads", "Nodes", "Notes"}}
+	for _, v := range versions {
+		t.Add(shortID(v.ID), shortTime(v.Created), cmp.Or(v.Author, v.BuiltBy), v.KernVer, size(v.Size), strings.ReplaceAll(v.State, "-", " "), hostlist.Compress(v.Heads),
+			shorten(v.Running, maxHostlist), strings.Join(versionNotes(v), "; "))
 	}
 	return t
 }

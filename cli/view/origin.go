@@ -142,8 +142,8 @@ func (t *ValueSources) OfGroup(g api.Group) Origins {
 func (t *ValueSources) bootVersionOf(g api.Group) *string {
 	image := t.OSImages[g.OSImage]
 	for _, v := range image.Versions {
-		groups, _ := hostlist.Expand(v.PromotedGroups) // none unless the osimage is staged
-		if slices.Contains(groups, g.Name) && v.Result != api.VersionFailed {
+		groups, _ := hostlist.Expand(v.PromotedGroups)
+		if slices.Contains(groups, g.Name) {
 			return &v.ID
 		}
 	}

@@ -25,49 +25,33 @@ func OSImageTable(o api.OSImage, all bool) *Table {
 	return showTable(o.Name, withModern("osimage", withTests(fields, o), o), o.Comment)
 }
 
-// versionsCell returns a line per version: ID, creation time, size, state, heads, architecture. Further lines name the building head and the users.
+// versionsCell returns a line per version: ID, creation time, size, state, heads, architecture. Further lines name the users.
 func versionsCell(versions []api.Version) string {
 	var lines []string
-	for i, v := range versions {
-		lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s  %s  %9s  %-11s  %s  %s", v.ID, LocalTime(v.Created), size(v.Size), versionState(v), hostlist.Compress(v.Heads), v.Arch), "  "))
-		for _, note := range versionNotes(v, i == 0) {
+	for _, v := range versions {
+		lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s  %s  %9s  %-11s  %s  %s", v.ID, LocalTime(v.Created), size(v.Size), v.State, hostlist.Compress(v.Heads), v.Arch), "  "))
+		for _, note := range versionNotes(v) {
 			lines = append(lines, "  "+note)
 		}
-		if v.Comment != "" {
-			lines = append(lines, "  comment: "+v.Comment)
+		if v.Running != "" {
+			lines = append(lines, "  runs on "+shorten(v.Running, maxHostlist))
 		}
 	}
 	return strings.Join(lines, "\n")
 }
 
-func versionState(v api.Version) string {
-	if v.Result == api.VersionFailed && v.State == api.VersionReady {
-		return v.Result
-	}
-	if v.Draft {
-		return "draft"
-	}
-	if v.PromotedGroups != "" { // the field state describes only a new group
-		return api.VersionBoots
-	}
-	return v.State
-}
-
-// versionNotes returns the results and the users of a version.
-func versionNotes(v api.Version, isNewest bool) (notes []string) {
-	if v.Result == api.VersionProven {
-		notes = append(notes, "proven by a canary")
-	}
-	if v.Promoted && v.PromotedGroups == "" {
-		notes = append(notes, "was promoted")
-	}
-	if v.LastGood && !isNewest {
-		notes = append(notes, "the last good version")
-	}
-	for _, use := range [][2]string{{"promoted for group", v.PromotedGroups}, {"failed on", v.FailedOn}, {"packed by", v.BuiltBy}, {"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"runs on", v.Running}, {"outdated on", v.Outdated}} {
+// versionNotes returns the groups, the pins and the comment of a version.
+func versionNotes(v api.Version) (notes []string) {
+	for _, use := range [][2]string{{"promoted for group", v.PromotedGroups}, {"failed on", v.FailedOn}, {"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"outdated on", v.Outdated}} {
 		if use[1] != "" {
 			notes = append(notes, use[0]+" "+shorten(use[1], maxHostlist))
 		}
+	}
+	if !v.Ready {
+		notes = append(notes, "not on enough heads yet")
+	}
+	if v.Comment != "" {
+		notes = append(notes, "comment: "+v.Comment)
 	}
 	return notes
 }

@@ -76,7 +76,7 @@ func (t *Table) plainRows() (rows [][][]string) {
 type released string
 
 var usualWords = strings.NewReplacer(
-	"cut off", "without quorum", "cut_off", "without quorum", ", wanted ", ", target ", "withdrawn", "rolled back",
+	"cut off", "without quorum", "cut_off", "without quorum", ", wanted ", ", target ",
 	"reinstallation ordered", "reinstall requested", " kept ", " preserved ", "packed by", "built by",
 )
 

@@ -141,7 +141,7 @@ func OSImageSettings(o api.OSImage) *Table {
 			t.Add("Promoted", v.ID+" for group "+shorten(v.PromotedGroups, maxHostlist))
 		}
 	}
-	if at := slices.IndexFunc(o.Versions, func(v api.Version) bool { return v.Draft }); at >= 0 {
+	if at := slices.IndexFunc(o.Versions, func(v api.Version) bool { return v.State == api.VersionDraft }); at >= 0 {
 		t.Add("Draft", fmt.Sprintf("%s, built %s", o.Versions[at].ID, shortTime(o.Versions[at].Created)))
 	}
 	t.Add("Tests", withTests(map[string]any{}, o)["tests"])

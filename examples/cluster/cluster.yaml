@@ -24,7 +24,6 @@ networks:
 
 osimages:
   compute:
-    staged: true                            # nodes boot a new build only after one of them has tried it
 
 groups:
   compute:

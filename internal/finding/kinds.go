@@ -271,19 +271,10 @@ var (
 	})
 	WrongNodePin  = wrongPin("node")
 	WrongGroupPin = wrongPin("group")
-	AllRolledBack = define(Kind{
-		Code:    "all-withdrawn",
-		Heading: "all versions of osimage {image} are rolled back",
-		Cause:   "all versions of osimage {image} are rolled back",
-		Remedies: []Advice{
-			Try("luna osimage versions {image}", "list the versions", OfImage, OfSettings),
-			Try("luna osimage rollback {image} --to VERSION", "let the nodes boot a rolled-back version", OfImage),
-		},
-	})
-	NotPromoted = define(Kind{
+	NotPromoted   = define(Kind{
 		Code:    "not-promoted",
 		Heading: "osimage {image} has no promoted version",
-		Cause:   "osimage {image} is staged, and no promoted version is left that the nodes can boot",
+		Cause:   "the heads have no promoted version of osimage {image} that the nodes can boot",
 		Remedies: []Advice{
 			Try("luna osimage versions {image}", "list the versions", OfImage, OfSettings),
 			Try("luna osimage promote {image}", "let the nodes boot the newest version", OfImage),

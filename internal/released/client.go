@@ -12,8 +12,6 @@ const (
 	NoRedfish = "the BMC has no Redfish service"
 	// NoNetbootFile is a part of the notice about a netboot entry whose files no head has.
 	NoNetbootFile = "cannot start, because no head has"
-	// ImageRollback begins the command that takes a version away from a whole osimage.
-	ImageRollback = "luna osimage rollback "
 	// SlurmPrefix begins Luna's part of the reason of a node in Slurm, and SlurmResumed is this part after a RESUME. Slurm stores
 	// both since 2.0.0.
 	SlurmPrefix  = "luna: "

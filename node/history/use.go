@@ -77,30 +77,27 @@ func (u Use) IsUsed() bool { return len(u.Groups)+len(u.Nodes)+len(u.Running)+le
 // Target keeps the results of Inventory.TargetVersion for loops over many nodes. A Target is not safe for concurrent use.
 type Target struct {
 	inv     *inventory.Inventory
-	byGroup map[inventory.ID]groupVersions
+	byGroup map[inventory.ID]string
 }
 
-// groupVersions are the versions for the nodes of a group that have no pin. They differ if the target has failed.
-type groupVersions struct{ target, intended string }
-
 // NewTarget returns a Target for a state of the inventory.
-func NewTarget(inv *inventory.Inventory) Target { return Target{inv, map[inventory.ID]groupVersions{}} }
+func NewTarget(inv *inventory.Inventory) Target { return Target{inv, map[inventory.ID]string{}} }
 
 // Of returns the ID of the target version of a node, or "" if the node cannot boot a version.
 func (w Target) Of(n *inventory.Node) string {
-	versions, known := w.byGroup[n.Group]
-	isUsual := n.Version == nil && versions.target == versions.intended && !w.inv.Attempt(n.ID).IsUnsettled()
-	if known && isUsual {
-		return versions.target
+	isUsual := n.Version == nil && !w.inv.Attempt(n.ID).Holds
+	if id, known := w.byGroup[n.Group]; known && isUsual {
+		return id
 	}
 	g, ok := w.inv.GroupByID(n.Group)
 	if !ok {
 		return ""
 	}
-	if !known {
-		w.byGroup[n.Group] = groupVersions{idOf(w.inv.TargetVersion(g, nil)), idOf(w.inv.IntendedVersion(g, nil))}
+	id := idOf(w.inv.TargetVersion(g, n))
+	if isUsual {
+		w.byGroup[n.Group] = id
 	}
-	return idOf(w.inv.TargetVersion(g, n))
+	return id
 }
 
 func idOf(v *inventory.ImageVersion, err error) string {

@@ -31,12 +31,9 @@ type decision struct {
 // admit answers the wishes of a request.
 func (l *Ledger) admit(r TurnRequest) Turns {
 	r.Wishes = l.dueWishes(r)
-	// A node goes back to the last good version only if no canary can try the failed version again, which may still pass.
-	for _, goesBack := range []bool{false, true} {
-		for v := range refuse {
-			if turns := l.grantAll(r, v, goesBack); turns != nil {
-				return Turns{Turns: turns}
-			}
+	for v := range refuse {
+		if turns := l.grantAll(r, v); turns != nil {
+			return Turns{Turns: turns}
 		}
 	}
 	var answer Turns
@@ -57,7 +54,7 @@ func (l *Ledger) admit(r TurnRequest) Turns {
 }
 
 // grantAll grants the turns with a verdict, up to the size of a batch. Each turn can change the verdicts of later nodes.
-func (l *Ledger) grantAll(r TurnRequest, v verdict, goesBack bool) (turns []Turn) {
+func (l *Ledger) grantAll(r TurnRequest, v verdict) (turns []Turn) {
 	limit := len(r.Wishes)
 	if r.Batch > 0 && v == asCanary {
 		limit = max(r.Batch, r.Canaries)
@@ -69,7 +66,7 @@ func (l *Ledger) grantAll(r TurnRequest, v verdict, goesBack bool) (turns []Turn
 			break
 		}
 		f, exists := l.facts(w.Node)
-		if !exists || f.goesBack() != goesBack {
+		if !exists {
 			continue
 		}
 		if d := l.decide(r, w, f); d.verdict == v {
@@ -160,7 +157,7 @@ func (l *Ledger) isProvenFor(t inventory.Trial, f Facts, h state.Health, r TurnR
 		return true
 	}
 	digest := outdated.Of(l.inv).Group(f.Group)
-	return slices.Contains(t.Groups, digest) || (f.Change == changesLists && slices.Contains(t.Groups, listsOf(digest)))
+	return slices.Contains(t.Groups, digest) || (f.Change == inventory.ChangesLists && slices.Contains(t.Groups, listsOf(digest)))
 }
 
 // covers reports whether canaries have passed all tests that a node has to pass.
@@ -281,6 +278,7 @@ func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f
 	a.WasWell = !l.isUnwell(w, f) && !storedState(last).MayBeBroken()
 	if !f.Local {
 		a.System = f.Target
+		a.Upgrades = f.Upgrades || (last.Upgrades && last.IsUnsettled() && last.System.Version == f.Target.Version)
 		a.Kexec = r.Kexec && w.Restart && d.noKexec == ""
 	}
 	return a

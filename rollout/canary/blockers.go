@@ -25,12 +25,12 @@ func (l *Ledger) blockers(f Facts) (all []blocker) {
 	isUntried := !l.trial(f.Target).BackAndHealthy
 	blocks := func(t inventory.Trial, c inventory.Canary) bool {
 		switch {
-		case c.Failure.BlamesVersion(f.Group):
+		case failsVersion(t, c) && c.Failure.Group == f.Group:
 			return true
 		case !l.counts(t, c): // the machine is the probable cause
 			return false
 		case hasFailedWithValues(t, c):
-			return t.Settings == f.Target.Settings && f.Change == changesValues && l.isStillBroken(c, f.Group)
+			return t.Settings == f.Target.Settings && f.Change == inventory.ChangesValues && l.isStillBroken(c, f.Group)
 		case l.inMaintenance(c) && !hasGroupSettings(t): // another node tries the correction
 			return false
 		case t.BackAndHealthy && l.promotesElsewhere(c, f):
@@ -56,7 +56,7 @@ func (l *Ledger) blockers(f Facts) (all []blocker) {
 func (l *Ledger) isStillBroken(c inventory.Canary, group inventory.ID) bool {
 	n, exists := l.inv.NodeByID(c.Node)
 	servesGroup := exists && n.Group == group && !n.InMaintenance()
-	if !servesGroup || c.Failure.Suspect == inventory.SuspectMachine {
+	if !servesGroup || c.Failure.NoBoot {
 		return false
 	}
 	a := l.attempt(c.Node)
@@ -103,6 +103,6 @@ func (l *Ledger) canRetry(b blocker) bool {
 		return false
 	}
 	p := l.proof(b.system.Version)
-	triesVersion := !IsProven(*p) || p.HasFailed(f.Group)
+	triesVersion := !IsProven(*p) || HasFailed(*p, f.Group)
 	return f.Target == b.system || triesVersion || storedState(l.attempt(b.Node)).MayBeBroken()
 }

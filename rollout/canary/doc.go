@@ -7,6 +7,6 @@
 //	admit.go     whether a node gets a turn
 //	blockers.go  the canaries that keep other nodes from a system
 //	finish.go    the results of turns
-//	blame.go     the probable cause of a failure, which decides whether other nodes boot the version
+//	failure.go   what a failure says about a version or about settings
 //	warnings.go  the failed versions and settings, for the status
 package canary

@@ -119,7 +119,7 @@ func (l *Ledger) prove(s inventory.System, a inventory.Attempt, f Facts, r TurnR
 	for _, test := range passed {
 		t.Checks = remember(t.Checks, test)
 	}
-	l.acquitVersion(s, f.Group, result.SSH, passed)
+	l.acquitVersion(s, f.Group, passed)
 }
 
 // proveValues records that the values of all nodes in a group count as tried: see isProvenFor. A node whose own values have not
@@ -129,7 +129,7 @@ func (l *Ledger) proveValues(t *inventory.Trial, a inventory.Attempt, f Facts) {
 	if hasTriedNothing {
 		return
 	}
-	hasTriedOnlyLists := t.BackAndHealthy && a.Change == changesLists
+	hasTriedOnlyLists := t.BackAndHealthy && a.Change == inventory.ChangesLists
 	if !hasTriedOnlyLists && !l.onlyListChanged(t.LogEntry) { // otherwise each node of a batch would change the record
 		t.LogEntry = max(t.LogEntry, lastEntry(l.inv, a.Began))
 	}
@@ -147,7 +147,7 @@ func (l *Ledger) proveValues(t *inventory.Trial, a inventory.Attempt, f Facts) {
 }
 
 // listsOf returns the entry of inventory.Trial.Groups that covers only the lists of nodes.
-func listsOf(digest string) string { return changesLists + ":" + digest }
+func listsOf(digest string) string { return inventory.ChangesLists + ":" + digest }
 
 // lastEntry returns the ID of the newest entry of the log at a time.
 func lastEntry(inv *inventory.Inventory, at time.Time) uint64 {

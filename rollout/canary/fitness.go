@@ -42,7 +42,7 @@ func (l *Ledger) isDamaged(a inventory.Attempt) bool {
 	if c == nil || a.Failure.Reason == "" || a.Failure.NoBoot {
 		return false
 	}
-	return l.counts(trial, *c) && c.Failure.Suspect != inventory.SuspectMachine
+	return l.counts(trial, *c) && c.Failure.Change != ""
 }
 
 // counts reports whether a canary still speaks against its system, or may do so when it has a result.
@@ -53,7 +53,7 @@ func (l *Ledger) counts(t inventory.Trial, c inventory.Canary) bool {
 
 // hasFailedWithValues reports whether a canary has failed with a proven system after a change of its own values.
 func hasFailedWithValues(t inventory.Trial, c inventory.Canary) bool {
-	return c.Minor && t.BackAndHealthy && c.Failure.Suspect == inventory.SuspectSettings
+	return c.Minor && t.BackAndHealthy && c.Failure.Change == inventory.ChangesValues
 }
 
 // isExcused reports whether the machine of a canary is broken, so that the canary says nothing about its system. A verdict against a
@@ -63,7 +63,7 @@ func (l *Ledger) isExcused(c inventory.Canary) bool {
 	if c.Failure.Reason == "" {
 		return (a.Unwell || l.inMaintenance(c)) && !IsBusy(a, l.Now)
 	}
-	return l.isDead(c) || (l.inMaintenance(c) && c.Failure.Suspect == inventory.SuspectMachine)
+	return l.isDead(c) || (l.inMaintenance(c) && c.Failure.Change == "")
 }
 
 func (l *Ledger) inMaintenance(c inventory.Canary) bool {
@@ -85,7 +85,7 @@ func (l *Ledger) isDead(c inventory.Canary) bool {
 }
 
 // dueWishes returns the wishes that may get a turn now. Unwell nodes wait until no other node is left, unless the others wait for
-// them, or unless they only go back to the last good version.
+// them.
 func (l *Ledger) dueWishes(r TurnRequest) []TurnWish {
 	canWait := func(w TurnWish) bool {
 		f, exists := l.facts(w.Node)
@@ -93,7 +93,7 @@ func (l *Ledger) dueWishes(r TurnRequest) []TurnWish {
 			return false
 		}
 		isOwn := func(b blocker) bool { return b.Node == f.ID && !l.isUnwellCanary(b) }
-		return !f.goesBack() && !slices.ContainsFunc(l.blockers(f), isOwn)
+		return !slices.ContainsFunc(l.blockers(f), isOwn)
 	}
 	if due := slices.DeleteFunc(slices.Clone(r.Wishes), canWait); len(due) > 0 {
 		return due

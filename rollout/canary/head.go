@@ -25,7 +25,7 @@ func (h *Head) Turns(ctx context.Context, r TurnRequest) (Turns, error) {
 		if err != nil {
 			return Turns{}, err
 		}
-		l := NewView(inv.Aiming(r.Aim), now).ledger
+		l := NewView(inv, now, r.Drafts).ledger
 		answer := l.Handle(r)
 		hasChanges := len(l.attempts) > 0 || r.Overrule != nil
 		if r.Plan || !hasChanges {
@@ -59,7 +59,7 @@ func (l *Ledger) forgetDeleted() {
 		if _, exists := l.inv.Version(p.Version); exists {
 			continue
 		}
-		if IsDoubtful(*p) && kept < maxDeleted {
+		if FailedOn(l.inv, p.Version) != "" && kept < maxDeleted {
 			kept++
 			continue
 		}

@@ -42,7 +42,7 @@ func (w *Lapses) Check(ctx context.Context, inv *inventory.Inventory, now time.T
 	if open == nil {
 		return nil
 	}
-	l := NewView(inv, now).ledger
+	l := NewView(inv, now, nil).ledger
 	for _, n := range open {
 		a := inv.Attempt(n.ID)
 		if a.Holds && !wasSeen(a, now, longPatience) {

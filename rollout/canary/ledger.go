@@ -6,7 +6,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/clustervision/luna/inventory"
@@ -37,31 +36,18 @@ type Facts struct {
 	RanWell    bool // the last boot has brought the node up
 	Refuses    bool // the present boot has stopped at foreign data on the disks
 
-	// Target is the system for a turn. Its version can be a failed one, which a boot outside of a turn would not get.
-	Target   inventory.System
-	Own      string // the target inventory.Digests.Own
-	Withheld string // the target version, if it has failed and a boot would give the node the last good version
-	Draft    bool   // the target version needs a canary that promotes it for the group
-	// IsTargetDraft is Draft for the target version, also if it is withheld.
-	IsTargetDraft bool
+	Target   inventory.System // for a turn
+	Own      string           // the target inventory.Digests.Own
+	IsPinned bool
+	Draft    bool // the target version needs a canary that promotes it for the group
+	Upgrades bool // the target version is a draft, or the node runs neither it nor a newer one
 
 	Sent     inventory.Sent // the settings of the present boot; zero if they are unknown
 	Need     outdated.Need
-	Change   string // what a restart would change besides the version: see the constants
+	Change   string // what a restart would change besides the version: see inventory.ChangesSettings
 	Exact    bool   // the present boot has the target system, or will get it
 	Restored string // the version that the node ran at the time of a restored backup
 }
-
-// goesBack reports whether a turn would give the node the last good version.
-func (f Facts) goesBack() bool { return f.Withheld != "" && f.Withheld != f.Target.Version }
-
-// The values of Facts.Change and inventory.Attempt.Change. The value is empty if nothing changes.
-const (
-	changesSettings = "settings"
-	changesValues   = "values" // only the own values of the node
-	changesLists    = "lists"  // only what the files say about other nodes
-	changesUnknown  = "unknown"
-)
 
 // Ledger applies requests to the records of an inventory, and keeps the changed records. It is not safe for concurrent use.
 type Ledger struct {
@@ -72,9 +58,8 @@ type Ledger struct {
 	proofs   map[string]*inventory.Proof
 	attempts map[inventory.ID]inventory.Attempt
 
-	promotions []inventory.GroupVersion
+	promotions, rollbacks []inventory.GroupVersion
 
-	runners   func() map[inventory.GroupVersion]int
 	listsOnly map[uint64]bool // results of onlyListChanged
 }
 
@@ -82,13 +67,11 @@ type Ledger struct {
 func NewLedger(inv *inventory.Inventory, now time.Time, facts func(node string) (Facts, bool)) *Ledger {
 	l := &Ledger{Now: now, inv: inv, facts: facts, proofs: map[string]*inventory.Proof{}, attempts: map[inventory.ID]inventory.Attempt{}}
 	l.listsOnly = map[uint64]bool{}
-	l.runners = sync.OnceValue(func() map[inventory.GroupVersion]int { return countRunners(inv) })
 	return l
 }
 
 // Handle applies a request. It ignores unknown nodes, because an administrator can delete a node during its turn.
 func (l *Ledger) Handle(r TurnRequest) Turns {
-	l.aimAtTargets(r.Overrule)
 	for _, name := range r.Overrule {
 		if f, ok := l.facts(name); ok {
 			l.overrule(f)
@@ -105,21 +88,6 @@ func (l *Ledger) Handle(r TurnRequest) Turns {
 	return l.admit(r)
 }
 
-// aimAtTargets withholds no version from some nodes.
-func (l *Ledger) aimAtTargets(nodes []string) {
-	sorted := slices.Sorted(slices.Values(nodes))
-	read := l.facts
-	l.facts = func(node string) (Facts, bool) {
-		f, exists := read(node)
-		if _, isListed := slices.BinarySearch(sorted, node); isListed && f.Withheld != "" {
-			f.Target.Version = f.Withheld
-			f.Withheld = ""
-			f.Draft = f.IsTargetDraft
-		}
-		return f, exists
-	}
-}
-
 // changes returns the command that stores the changed records. During an upgrade, the records lack the fields of later formats.
 func (l *Ledger) changes() (inventory.RecordRollout, error) {
 	var c, storable inventory.RecordRollout
@@ -132,7 +100,7 @@ func (l *Ledger) changes() (inventory.RecordRollout, error) {
 	for _, node := range slices.Sorted(maps.Keys(l.attempts)) {
 		c.Attempts = append(c.Attempts, l.attempts[node])
 	}
-	c.Promotions = l.promotions
+	c.Promotions, c.Rollbacks = l.promotions, l.rollbacks
 	err := json.Unmarshal(l.inv.Marshal(c), &storable)
 	return storable, err
 }
@@ -216,10 +184,4 @@ func IsProven(p inventory.Proof) bool { return slices.ContainsFunc(p.Trials, has
 
 func hasPassed(t inventory.Trial) bool {
 	return t.BackAndHealthy && !slices.ContainsFunc(t.Canaries, func(c inventory.Canary) bool { return !c.Minor })
-}
-
-// IsDoubtful reports whether a version has failed, or is not proven although nodes have tried it.
-func IsDoubtful(p inventory.Proof) bool {
-	hasCanaries := slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return len(t.Canaries) > 0 })
-	return p.HasFailed(0) || (hasCanaries && !IsProven(p))
 }

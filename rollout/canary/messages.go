@@ -32,7 +32,7 @@ type TurnRequest struct {
 	Tests []string `json:"tests,omitempty" maxItems:"8" enum:"login,scheduler" doc:"further tests that the rollout can make"`
 	Keys  string   `json:"keys,omitempty" maxLength:"64" doc:"digest of the public SSH keys of the rollout"`
 
-	Aim inventory.Aim `json:"aim,omitzero" doc:"selects the target versions; needs format 11"`
+	Drafts Drafts `json:"drafts,omitempty" doc:"IDs of the drafts that the rollout tries, by the name of the group; needs the role admin"`
 
 	Overrule []string     `json:"overrule,omitempty" doc:"nodes for which the heads forget all failures, also those of their target systems"`
 	Results  []TurnResult `json:"results,omitempty" doc:"results of earlier turns"`
@@ -97,9 +97,8 @@ type TurnResult struct {
 	Kexec     bool   `json:"kexec,omitempty" doc:"a kexec has begun"`
 	NoKexec   string `json:"no_kexec,omitempty" doc:"why the kexec has not begun, or why the node has not come back from it"`
 
-	Login    bool   `json:"login,omitempty" doc:"the rollout can log in to the new system"`
-	Test     string `json:"test,omitempty" enum:"login,scheduler" doc:"further test that the node has not passed"`
-	GoodPeer string `json:"good_peer,omitempty" maxLength:"255" doc:"node of the group that runs the same version, and passes the failed test"`
+	Login bool   `json:"login,omitempty" doc:"the rollout can log in to the new system"`
+	Test  string `json:"test,omitempty" enum:"login,scheduler" doc:"further test that the node has not passed"`
 }
 
 // Turns is the answer to a TurnRequest. If a wish has no turn and no obstacle, the rollout reads the node and asks again.

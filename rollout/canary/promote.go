@@ -1,16 +1,68 @@
 package canary
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/node/state"
 )
+
+// Drafts has the versions that an administrator has chosen for a rollout, by the names of their groups.
+type Drafts map[string]string
+
+// For returns the chosen version for a group, as long as it is a draft.
+func (d Drafts) For(inv *inventory.Inventory, g *inventory.Group) (*inventory.ImageVersion, bool) {
+	v, exists := inv.Version(d[g.Name])
+	return v, exists && inv.IsDraft(v, g)
+}
+
+// Preview returns the inventory after the promotion of the drafts, which shows whether nodes can boot them.
+func (d Drafts) Preview(inv *inventory.Inventory) *inventory.Inventory {
+	if len(d) == 0 {
+		return inv
+	}
+	tx := inv.Fork()
+	for g := range inv.Groups() {
+		if v, isDraft := d.For(inv, g); isDraft {
+			promoted := *g
+			promoted.Promoted = inv.After(g, v)
+			tx.Put(&promoted)
+		}
+	}
+	return tx.Commit(inv.Index)
+}
+
+// Draft is a version that a rollout can try.
+type Draft struct {
+	ID       string `json:"id"`
+	Text     string `json:"text" doc:"the ID with the author and the comment"`
+	IsNewest bool   `json:"newest,omitempty" doc:"the osimage has no later build"`
+}
+
+// DraftsOf returns the drafts of a group, the newest first.
+func DraftsOf(inv *inventory.Inventory, g *inventory.Group) (all []Draft) {
+	for i, v := range inv.SortedVersions(g.OSImage) {
+		if inv.IsDraft(v, g) {
+			all = append(all, Draft{ID: v.ID, Text: Describe(v), IsNewest: i == 0})
+		}
+	}
+	return all
+}
+
+// Describe names a version with its author and its comment, so that nobody promotes the work of a colleague by mistake.
+func Describe(v *inventory.ImageVersion) string {
+	by := cmp.Or(v.Author, v.BuiltBy, "an earlier release")
+	if v.Comment == "" {
+		return fmt.Sprintf("%s (built by %s)", v.ID, by)
+	}
+	return fmt.Sprintf("%s (built by %s: %s)", v.ID, by, v.Comment)
+}
 
 // promote promotes a draft for the group of a canary that has returned with it, unless the group has to wait for further canaries.
 func (l *Ledger) promote(a inventory.Attempt, f Facts) {
 	p := l.proof(f.Target.Version)
-	if p.HasFailed(f.Group) {
+	if HasFailed(*p, f.Group) {
 		return
 	}
 	for _, t := range p.Trials {
@@ -37,65 +89,9 @@ func (l *Ledger) isDraft(f Facts) bool {
 func (l *Ledger) promotesElsewhere(c inventory.Canary, f Facts) bool {
 	n, hasNode := l.inv.NodeByID(c.Node)
 	v, hasVersion := l.inv.Version(f.Target.Version)
-	if !hasNode || !hasVersion || n.Group == f.Group || !l.inv.IsDraft(v, n.Group) {
+	if !hasNode || !hasVersion || n.Group == f.Group {
 		return false
 	}
-	return !f.Draft || c.Failure.Suspect == inventory.SuspectMachine
-}
-
-// describeAim adds what a rollout needs to keep its version, and to tell people about drafts.
-func (v *View) describeAim(s *Standing, n *inventory.Node, f Facts) {
-	g, exists := v.inv.GroupByID(n.Group)
-	if !exists {
-		return
-	}
-	if _, isPinned := inventory.PinOf(g, n); isPinned {
-		return
-	}
-	image, _ := v.inv.OSImageByID(g.OSImage)
-	s.Group = g.Name
-	s.Staged = image != nil && image.Staged
-	s.Draft = f.Draft
-	_, s.Recalled = v.inv.KeptVersion(g)
-	aim := v.inv.Aim()
-	if newest, ok := v.inv.NewestVersion(g.OSImage); ok && !aim.Drafts && v.inv.IsDraft(newest, g.ID) {
-		s.Unpromoted = newest.ID
-	}
-	intended, err := v.inv.IntendedVersion(g, n)
-	if err != nil {
-		return
-	}
-	s.Kept = inventory.KeptVersion{Group: g.ID, Version: intended.ID, Draft: v.inv.IsDraft(intended, g.ID)}
-	runs, exists := v.inv.Version(f.State.Version)
-	if !exists || runs.Image != intended.Image || runs.Compare(intended) <= 0 {
-		return
-	}
-	isUnwanted := image.IsRolledBack(runs.ID) || v.inv.Proof(runs.ID).HasFailed(g.ID) || (v.inv.IsDraft(runs, g.ID) && !aim.Drafts)
-	isUnderWay := state.MayRun(f.State) || f.State.State == state.Booting
-	if runs.Ready && !isUnwanted && isUnderWay && v.inv.Attempt(n.ID).Failure.Reason == "" {
-		s.Newer = runs.ID
-	}
-}
-
-// SpareDrafts returns the option for the advice to redeploy some nodes, if the command would otherwise try a draft that they have not
-// been trying. The result is " --promoted" or "".
-func SpareDrafts(inv *inventory.Inventory, nodes []string) string {
-	for _, name := range nodes {
-		n, exists := inv.Node(name)
-		if !exists {
-			continue
-		}
-		g, _ := inv.GroupByID(n.Group) // each node has a group
-		_, isPinned := inventory.PinOf(g, n)
-		newest, hasVersion := inv.NewestVersion(g.OSImage)
-		last := inv.Attempt(n.ID)
-		if !hasVersion || isPinned || !inv.IsDraft(newest, g.ID) {
-			continue
-		}
-		keepsDraft := last.Open || !last.Unwell // an unwell node leaves its trial when it fails
-		if isTrying := last.IsUnsettled() && last.System.Version == newest.ID; !isTrying || !keepsDraft {
-			return " --promoted"
-		}
-	}
-	return ""
+	g, _ := l.inv.GroupByID(n.Group)
+	return l.inv.IsDraft(v, g) && (!f.Draft || c.Failure.NoBoot)
 }

@@ -1,7 +1,7 @@
 package canary
 
 import (
-	"fmt"
+	"cmp"
 	"sync"
 	"time"
 
@@ -16,6 +16,7 @@ import (
 // View describes the nodes in one state of the inventory. A View is not safe for concurrent use.
 type View struct {
 	inv      *inventory.Inventory
+	drafts   Drafts
 	ledger   *Ledger
 	review   *state.Review
 	settings *outdated.Comparison
@@ -24,11 +25,10 @@ type View struct {
 	warnings func() []Warning
 }
 
-// NewView returns a View for the rollout at whose versions the inventory aims: see [inventory.Inventory.Aiming].
-func NewView(inv *inventory.Inventory, now time.Time) *View {
-	inv = inv.Aiming(inv.Aim()) // the turns of other rollouts do not change what is wanted
+// NewView returns a View for a rollout that tries some drafts, or none.
+func NewView(inv *inventory.Inventory, now time.Time, drafts Drafts) *View {
 	v := &View{
-		inv: inv, review: state.NewReview(inv, now, nil), settings: outdated.Compare(inv),
+		inv: inv, drafts: drafts, review: state.NewReview(inv, now, nil), settings: outdated.Compare(inv),
 		known: map[string]Facts{}, samples: map[inventory.ID]Sample{},
 	}
 	v.ledger = NewLedger(inv, now, v.facts)
@@ -56,9 +56,7 @@ func (v *View) facts(name string) (Facts, bool) {
 		f.Restored = history.Version(n, status)
 	}
 	f.Target.Settings = v.settings.Shared(n)
-	f.Target.Version, f.Withheld = v.versions(n, f.State)
-	f.IsTargetDraft = v.aimsAtDraft(n)
-	f.Draft = f.IsTargetDraft && !f.goesBack()
+	v.selectVersion(&f, n)
 	f.Sent, _ = state.SentTo(n, status)
 	f.Need = v.settings.Need(n)
 	f.Change = v.change(f)
@@ -67,55 +65,33 @@ func (v *View) facts(name string) (Facts, bool) {
 	return f, true
 }
 
-// versions returns the version for a turn of a node, and Facts.Withheld.
-//
-// A rollout aims at the intended version, also if it has failed: the canaries then stop the rollout, and no healthy node restarts for
-// an older version. Only a node that has got a failed version without a test goes back to the last good version.
-func (v *View) versions(n *inventory.Node, s state.NodeState) (forTurn, withheld string) {
-	g, ok := v.inv.GroupByID(n.Group)
-	if !ok {
-		return "", ""
+// selectVersion sets the version for a turn. The turns of other rollouts do not change it.
+func (v *View) selectVersion(f *Facts, n *inventory.Node) {
+	g, _ := v.inv.GroupByID(n.Group) // each node has a group
+	_, f.IsPinned = inventory.PinOf(g, n)
+	target, isDraft := v.drafts.For(v.inv, g)
+	if f.Draft = isDraft && !f.IsPinned; !f.Draft {
+		target, _ = v.inv.IntendedVersion(g, n)
 	}
-	intended, err := v.inv.IntendedVersion(g, n)
-	if err != nil {
-		return "", ""
+	if target == nil {
+		return
 	}
-	atBoot, _ := v.inv.TargetVersion(g, n)
-	if atBoot == intended {
-		return intended.ID, ""
-	}
-	a := v.inv.Attempt(n.ID)
-	wasTested := a.System.Version == s.Version && storedState(a) == Healthy
-	hasFailedVersion := v.inv.Proof(s.Version).HasFailed(g.ID) && !wasTested
-	isGoingBack := a.System.Version == atBoot.ID && a.Open
-	if hasFailedVersion || isGoingBack {
-		return atBoot.ID, intended.ID
-	}
-	return intended.ID, intended.ID
-}
-
-// aimsAtDraft returns Facts.IsTargetDraft.
-func (v *View) aimsAtDraft(n *inventory.Node) bool {
-	g, ok := v.inv.GroupByID(n.Group)
-	if !ok {
-		return false
-	}
-	_, isPinned := inventory.PinOf(g, n)
-	intended, err := v.inv.IntendedVersion(g, n)
-	return err == nil && !isPinned && v.inv.IsDraft(intended, g.ID)
+	f.Target.Version = target.ID
+	runs, exists := v.inv.Version(cmp.Or(f.State.Version, f.Restored))
+	f.Upgrades = f.Draft || !exists || runs.Image != target.Image || runs.Compare(target) < 0
 }
 
 // change returns Facts.Change.
 func (v *View) change(f Facts) string {
 	switch {
 	case f.Sent.At.IsZero():
-		return changesUnknown
+		return inventory.ChangesUnknown
 	case f.Sent.Own != f.Own && f.Sent.Shared == f.Target.Settings:
-		return changesValues
+		return inventory.ChangesValues
 	case f.Sent.Own != f.Own:
-		return changesSettings
+		return inventory.ChangesSettings
 	case f.Need == outdated.Sync, f.Need == outdated.Unchecked:
-		return changesLists
+		return inventory.ChangesLists
 	}
 	return ""
 }
@@ -137,21 +113,13 @@ func isExact(a inventory.Attempt, f Facts) bool {
 func (v *View) Standing(n *inventory.Node) *Standing {
 	f, _ := v.facts(n.Name)
 	s := v.ledger.Standing(f, v.sample(n.Group))
-	v.describeAim(s, n, f)
+	if g, _ := v.inv.GroupByID(n.Group); !f.IsPinned {
+		s.Group, s.Drafts = g.Name, DraftsOf(v.inv, g)
+	}
 	for _, w := range v.WarningsOf(n) {
 		s.Warnings = append(s.Warnings, w.Text)
 	}
 	return s
-}
-
-// Refusal returns why a client that asks for no turns must not restart a node, or "".
-func (v *View) Refusal(n *inventory.Node) string {
-	f, _ := v.facts(n.Name)
-	blockers := v.ledger.blockers(f)
-	if f.Local || len(blockers) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("the canary %s has not come back healthy with version %s: repeat the command with the luna of a head", nameOf(v.inv, blockers[0].Canary), f.Target.Version)
 }
 
 func (v *View) sample(group inventory.ID) Sample {

@@ -71,9 +71,14 @@ func canaries(inv *inventory.Inventory, p inventory.Proof, condition func(invent
 	return hostlist.Compress(slices.Sorted(maps.Keys(names)))
 }
 
-// FailedOn returns the host list of the nodes whose failures count against a version, in any group.
+// FailedOn returns the host list of the canaries on which a version has failed, in any group.
 func FailedOn(inv *inventory.Inventory, version string) string {
-	return canaries(inv, inv.Proof(version), func(_ inventory.Trial, c inventory.Canary) bool { return c.Failure.BlamesVersion(c.Failure.Group) })
+	return canaries(inv, inv.Proof(version), failsVersion)
+}
+
+// failsSettings reports whether a canary has failed after a restart that may have changed only its settings.
+func failsSettings(c inventory.Canary) bool {
+	return c.Failure.Change != "" && c.Failure.Change != inventory.ChangesVersion
 }
 
 // FailedWith returns the host list of the canaries that have failed because of the version or the settings that a node runs. It is
@@ -91,57 +96,40 @@ func FailedWith(inv *inventory.Inventory, n *inventory.Node) string {
 	}
 	return canaries(inv, inv.Proof(runs.Version), func(t inventory.Trial, c inventory.Canary) bool {
 		// The own values of a canary can fail with settings that work for other nodes.
-		blamesSettings := c.Failure.Suspect == inventory.SuspectSettings && !t.BackAndHealthy
-		return c.Failure.BlamesVersion(n.Group) || (blamesSettings && (t.Settings == runs.Settings || wasSynced(t)))
+		blamesSettings := failsSettings(c) && !t.BackAndHealthy
+		return (failsVersion(t, c) && c.Failure.Group == n.Group) || (blamesSettings && (t.Settings == runs.Settings || wasSynced(t)))
 	})
 }
 
-// failedVersion returns the warning about a failed version that nodes of a group are still to run, if there is one.
+// failedVersion returns the warning about a failed version that a group boots, or that its next rollout would try.
 func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warning {
-	names := canaries(v.inv, p, func(_ inventory.Trial, c inventory.Canary) bool { return c.Failure.BlamesVersion(g.ID) })
-	if names == "" {
+	names := FailedOn(v.inv, p.Version)
+	if names == "" || (IsProven(p) && !HasFailed(p, g.ID)) {
 		return none
 	}
 	image, _ := v.inv.OSImageByID(g.OSImage)
 	text := fmt.Sprintf("version %s of osimage '%s' has failed on %s, ", p.Version, image.Name, names)
 	w := finding.New("failed-version", text, finding.Subjects{"version": p.Version, "image": image.Name, "nodes": names})
-	inv := v.aimingAt(p.Version, g)
-	if inv == nil {
-		return v.pinnedNodes(w, p, g)
-	}
-	target, _ := inv.TargetVersion(g, nil)
-	isDraft := inv.IsDraft(target, g.ID)
-	switch {
-	case g.Version != nil:
-		w.Text += fmt.Sprintf("but the nodes of group '%s' boot it because of its pin", g.Name)
-	case isDraft:
-		w.Text += "and no version is promoted"
-	case target.ID == p.Version:
-		w.Text += "but no other version is known to be good, so every node that boots gets it"
-	case p.HasFailed(0) && image.Staged: // each group has its own
-		w.Text += "so other nodes boot the last good version of their group"
-	case p.HasFailed(0):
-		w.Text += "so other nodes boot version " + target.ID
-	default:
-		w.Text += fmt.Sprintf("so other nodes of group '%s' boot version %s", g.Name, target.ID)
-	}
-	w.Text += ". Build a corrected version"
-	if command := Rollback(inv, g, nil); command != "" {
-		w.Text += ", or roll back"
-		return finding.EndingWith(w, command)
-	}
-	return w
-}
-
-// aimingAt returns the inventory in which a version is intended for a group, or nil. A draft is intended for the next rollout.
-func (v *View) aimingAt(version string, g *inventory.Group) *inventory.Inventory {
-	for _, drafts := range []bool{false, true} {
-		inv := v.inv.Aiming(inventory.Aim{Drafts: drafts})
-		if intended, err := inv.IntendedVersion(g, nil); err == nil && intended.ID == version {
-			return inv
+	if boots, err := v.inv.IntendedVersion(g, nil); err == nil && boots.ID == p.Version {
+		w.Text += fmt.Sprintf("but the nodes of group '%s' boot it. Build a corrected version", g.Name)
+		if command := Rollback(v.inv, g, nil); command != "" {
+			w.Text += ", or roll back"
+			return finding.EndingWith(w, command)
 		}
+		return w
 	}
-	return nil
+	if pinned := v.pinnedNodes(w, p, g); pinned.Code != "" {
+		return pinned
+	}
+	if draft, exists := v.inv.Draft(g); !exists || draft.ID != p.Version {
+		return none
+	}
+	w.Text += "so it is not promoted. Build a corrected version"
+	if IsProven(p) && v.inv.Promotions(image.NewGroup()).Last() == p.Version { // other groups need it
+		return w
+	}
+	w.Text += ", or roll it back"
+	return finding.EndingWith(w, "luna osimage rollback "+image.Name)
 }
 
 // pinnedNodes completes the warning about a failed version for the nodes of a group with a pin, if there are any.
@@ -163,10 +151,7 @@ func (v *View) pinnedNodes(w finding.Warning, p inventory.Proof, g *inventory.Gr
 // failedSettings returns the warning about the settings of a group that have failed with a version, if there is one.
 func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.Warning {
 	concerns := func(t inventory.Trial, c inventory.Canary) bool {
-		f := c.Failure
-		mayBeSettings := f.Suspect == inventory.SuspectSettings || f.Suspect == ""
-		counts := f.Reason != "" && !f.NoBoot && v.ledger.counts(t, c)
-		return counts && mayBeSettings && v.groupOf(c) == g.ID && !v.hasPassedLater(p.Version, t, c)
+		return failsSettings(c) && v.ledger.counts(t, c) && v.groupOf(c) == g.ID && !v.hasPassedLater(p.Version, t, c)
 	}
 	var cause, option string // of the last listed canary
 	var isAtHand bool        // luna why can examine the failure
@@ -198,8 +183,7 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.War
 	if changed != "" {
 		text := fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots", cause, changed)
 		w := finding.New("untried-settings", text, finding.Subjects{"group": g.Name, "nodes": changed})
-		nodes, _ := hostlist.Expand(changed) // valid, because the heads have made it
-		return finding.EndingWith(w, "luna node redeploy "+changed+" --force"+option+SpareDrafts(v.inv, nodes), finding.Restarts)
+		return finding.EndingWith(w, "luna node redeploy "+changed+" --force"+option, finding.Restarts)
 	}
 	return none
 }
@@ -212,14 +196,11 @@ func (v *View) groupOf(c inventory.Canary) inventory.ID {
 	return c.Failure.Group
 }
 
-// nameCause names the suspect of a failure that may come from the settings of a group.
+// nameCause names what was new in a failure that may come from the settings of a group.
 func nameCause(f inventory.Failure, g *inventory.Group) string {
 	text := fmt.Sprintf("the settings of group '%s'", g.Name)
-	switch {
-	case f.Suspect == "":
+	if f.Change == inventory.ChangesUnknown {
 		return "version " + f.System.Version + " or " + text
-	case f.Changes != "":
-		return text + " (" + f.Changes + ")"
 	}
 	return text
 }
@@ -288,7 +269,8 @@ func (v *View) unfinishedTest(p inventory.Proof, g *inventory.Group) finding.War
 		if !exists || f.Group != g.ID || f.Target.Settings != t.Settings {
 			return false
 		}
-		return f.Target.Version == p.Version || v.aimingAt(p.Version, g) != nil
+		draft, hasDraft := v.inv.Draft(g)
+		return f.Target.Version == p.Version || (hasDraft && draft.ID == p.Version)
 	})
 	if names == "" {
 		return none

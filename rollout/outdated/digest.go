@@ -219,7 +219,8 @@ func OnlyListChanged(inv *inventory.Inventory, after uint64) bool {
 		if e.ID <= after {
 			return true
 		}
-		if e.Forgotten || slices.ContainsFunc(e.Changes, changesSetting) {
+		isAboutVersions := e.Verb == "publish-version" || e.Verb == "promote-version" || e.Verb == "roll-back"
+		if !isAboutVersions && (e.Forgotten || slices.ContainsFunc(e.Changes, changesSetting)) {
 			return false
 		}
 	}

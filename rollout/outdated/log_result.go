@@ -32,12 +32,10 @@ func (q Query) resultIn(inv *inventory.Inventory) result {
 	o := boot.OutlineOf(inv, n)
 	r := result{inv: inv, setup: templates.NewSample(inv, n, q.Paths)}
 	var pin inventory.Pin
-	var rolledBack string
 	if g, ok := inv.GroupByID(n.Group); ok {
 		pin, _ = inventory.PinOf(g, n)
 		if image, ok := inv.OSImageByID(g.OSImage); ok && pin.Version == "" {
 			r.follows = image.ID
-			rolledBack = image.RolledBack
 		}
 	}
 	whole := o.Plan
@@ -45,7 +43,7 @@ func (q Query) resultIn(inv *inventory.Inventory) result {
 	whole.Group = "" // a new name breaks nothing
 	whole.OSImage = ""
 	r.parts = map[string]any{
-		Boot: []any{o.Script(), whole}, "kernopts": o.Args, "interfaces": o.Plan.Interfaces, "version": pin.Version, "withdrawn": rolledBack,
+		Boot: []any{o.Script(), whole}, "kernopts": o.Args, "interfaces": o.Plan.Interfaces, "version": pin.Version,
 		"prescript": o.Plan.PreScript, "partscript": o.Plan.PartScript, "postscript": o.Plan.PostScript,
 		Files: nil, Accounts: nil, Vars: nil, Build: nil, // are compared in other ways
 	}

@@ -1,6 +1,7 @@
 package targets
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -21,7 +22,8 @@ func Moves(before, after *inventory.Inventory, image inventory.ID) string {
 		if err != nil {
 			return "have no version to boot"
 		}
-		if was, err := before.TargetVersion(g, nil); err == nil && was.ID != is.ID {
+		old, _ := before.GroupByID(g.ID)
+		if was, err := before.TargetVersion(cmp.Or(old, g), nil); err == nil && was.ID != is.ID {
 			return "change from version " + was.ID + " to " + is.ID
 		}
 		return "keep version " + is.ID
@@ -32,10 +34,7 @@ func Moves(before, after *inventory.Inventory, image inventory.ID) string {
 func byGroup(inv *inventory.Inventory, image inventory.ID, describe func(*inventory.Group) string) string {
 	var order []string
 	groups := map[string][]string{}
-	for g := range inv.Groups() {
-		if g.OSImage != image {
-			continue
-		}
+	for _, g := range inv.GroupsOf(image) {
 		text := describe(g)
 		if groups[text] == nil {
 			order = append(order, text)
@@ -59,11 +58,11 @@ func outlook(inv *inventory.Inventory, g *inventory.Group, v *inventory.ImageVer
 		return "get it at their next installation"
 	case g.Version != nil:
 		return "stay pinned to version " + *g.Version
-	case err != nil && inv.AwaitsCanary(v, g):
+	case err != nil && inv.IsDraft(v, g):
 		return "wait for a promotion: luna osimage promote " + image.Name
 	case err != nil:
 		return "have no version to boot"
-	case inv.AwaitsCanary(v, g):
+	case inv.IsDraft(v, g):
 		return "keep version " + target.ID + " until this one is promoted for them"
 	}
 	return "get version " + target.ID
@@ -82,7 +81,6 @@ func OfBuild(inv *inventory.Inventory, version string) (audience, warning string
 	tx.Put(&fetched)
 	audience = Audience(&tx.Inventory, &fetched)
 
-	image, _ := inv.OSImageByID(v.Image)
 	versions := inv.SortedVersions(v.Image)
 	if len(versions) < 2 || versions[0].ID != v.ID {
 		return audience, ""
@@ -91,9 +89,5 @@ func OfBuild(inv *inventory.Inventory, version string) (audience, warning string
 	if failedOn == "" {
 		return audience, ""
 	}
-	warning = fmt.Sprintf("the build before this one, version %s, has failed on %s. Unless you have corrected the cause, this version has the same fault", versions[1].ID, failedOn)
-	if !image.Staged {
-		warning += ", and nodes that boot get it without a canary. Try it at once with luna node redeploy"
-	}
-	return audience, warning
+	return audience, fmt.Sprintf("the build before this one, version %s, has failed on %s. Unless you have corrected the cause, this version has the same fault", versions[1].ID, failedOn)
 }

@@ -208,25 +208,21 @@ const headsPanel = () => panel("Heads", "/v1/status", s => [
 ], "full");
 
 /**
- * Returns which nodes boot a version. In a staged osimage, the state of the API describes only a new group.
- * @param {{state: string, draft?: boolean, promoted?: boolean, promoted_groups?: string, failed_on?: string, last_good?: boolean}} v
- * @param {{promoted_groups?: string, failed_on?: string}[]} all the versions of the osimage
+ * Returns the state of a version, with the groups that boot it and the canaries that have failed with it.
+ * @param {{state: string, ready: boolean, promoted_groups?: string, failed_on?: string}} v
  * @returns {string}
  */
-function versionState(v, all) {
-	if (v.promoted_groups) return v.failed_on ? "promoted for group " + v.promoted_groups : `promoted: nodes of group ${v.promoted_groups} boot this version`;
-	if (v.state !== "ready") return {boots: "nodes boot this version", replicating: "not on enough heads yet", withdrawn: "rolled back"}[v.state];
-	if (v.draft) return "draft";
-	if (v.promoted && v.last_good && all.some(other => other.promoted_groups && other.failed_on)) return "the last good version";
-	return v.promoted ? "was promoted" : "ready";
-}
+const versionState = v => [
+	v.state.replace("-", " ") + (v.failed_on && v.state === "failed" ? " on " + v.failed_on : ""),
+	v.promoted_groups && `nodes of group ${v.promoted_groups} boot it`, !v.ready && "not on enough heads yet",
+].filter(Boolean).join("; ");
 
 const imagesPanel = () => panel("Images", "/v1/osimages", images =>
-	images.length === 0 ? [none("There are no images yet."), command("luna osimage add NAME path=DIRECTORY")] : images.map(i => el("div", {}, el("h3", {}, i.name + (i.staged ? " (staged)" : "")),
+	images.length === 0 ? [none("There are no images yet."), command("luna osimage add NAME path=DIRECTORY")] : images.map(i => el("div", {}, el("h3", {}, i.name),
 		i.versions.length === 0 ? command("luna osimage build " + i.name, `builds the first version, on the head with ${i.path}`) :
-			table(["Version", "Built", "Size", "Kernel", "State", "Heads", "Pinned by", "Runs on", "Comment"], i.versions.map(v => [
-				shortID(v.id), time(v.created) + (v.packed_by ? " by " + v.packed_by : ""), bytes(v.size), v.kernver,
-				versionState(v, i.versions) + (v.failed_on ? "; failed on " + v.failed_on : v.result ? "; " + v.result : ""), v.heads.join(", "),
+			table(["Version", "Built", "Author", "Size", "Kernel", "State", "Heads", "Pinned by", "Runs on", "Comment"], i.versions.map(v => [
+				shortID(v.id), time(v.created), v.author ?? v.packed_by ?? "", bytes(v.size), v.kernver,
+				versionState(v), v.heads.join(", "),
 				[v.pinned_groups && "group " + v.pinned_groups, v.pinned_nodes].filter(Boolean).join(", "),
 				[v.running, v.outdated && "outdated: " + v.outdated].filter(Boolean).join("; "), v.comment && el("div", {class: "remark"}, v.comment),
 			])))), "full");

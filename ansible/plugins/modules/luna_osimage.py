@@ -24,7 +24,7 @@ options:
     description:
       - Build a version from the tree on the head that receives the request. The task reports a change if the result was not the newest version.
       - The task waits until enough heads have a copy and nodes can boot the version. It fails after ten minutes of waiting.
-      - With O(staged), each build but the first is a draft, which nodes boot only after a rollout or O(promote).
+      - Once a node has come up with the osimage, the version is a draft, which nodes boot only after a rollout or O(promote).
       - A build of an unchanged tree also takes time. The third example builds only after a change.
       - In check mode, the task reports a change only if the osimage was never built.
     type: bool
@@ -81,19 +81,17 @@ options:
     type: str
   promote:
     description:
-      - Promote a version of a staged osimage for all groups, without a canary. Nodes get it at their next installation.
+      - Promote a version for all groups, without a canary. Nodes get it at their next installation.
       - The value is the ID of a version, or its first digits, or C(newest).
-      - With O(pack), C(newest) is the result of that build, and the task fails if a rollback has withdrawn this result.
-        Otherwise it is the newest version that no rollback has withdrawn.
-      - If the osimage is not staged, the task fails before it builds.
+      - With O(pack), C(newest) is the result of that build, and the task fails if this result is rolled back or has failed on a canary.
+        Otherwise it is the newest version that is not rolled back, with the same condition.
       - Check mode cannot predict the result of a build, so it shows the promotion of the newest existing version.
     type: str
     version_added: "2.2.0"
   rollback_to:
     description:
-      - Let the nodes boot the version with this ID, and withdraw all newer versions. The first digits of the ID are enough.
-      - C(previous) selects the version before the version that nodes boot. So each run of such a task goes back one more version.
-      - With O(staged), a rollback also withdraws the newer drafts, and promotes its target only for groups that lose their version.
+      - Roll back all versions after the one with this ID, and give that one to the groups that lose theirs. The first digits of the ID are enough.
+      - C(previous) takes back the last promotion, as C(luna osimage rollback) does. So each run of such a task goes back one more version.
     type: str
   source:
     description:
@@ -119,7 +117,7 @@ options:
   unpack:
     description:
       - Recreate the tree from a version, unless the tree has the files of this version already.
-      - The value is the ID of a version, or C(newest) for the newest version that no rollback has withdrawn.
+      - The value is the ID of a version, or C(newest) for the newest version that is not rolled back.
       - In check mode, the task reports a change only if the head has no tree.
     type: str
   force:
@@ -149,10 +147,9 @@ EXAMPLES = r"""
     name: compute
     pack: "{{ packages is changed }}"
 
-- name: Build a draft of a staged osimage, and promote it if it boots in a virtual machine
+- name: Build a draft, and promote it if it boots in a virtual machine
   clustervision.luna.luna_osimage:
     name: compute
-    staged: true
     pack: true
     build_comment: update of OpenSSL
     test: true
@@ -209,18 +206,13 @@ object:
       description: Kernel options.
       type: str
       sample: "console=ttyS0,115200"
-    staged:
-      description: Whether nodes boot only promoted versions.
-      type: bool
     versions:
       description:
-        - Built versions, newest first, each with C(id), C(created), C(kernver), C(state) and C(heads).
-        - C(comment) is the note of the build.
-        - In a staged osimage, C(draft) is true while a version waits for its first promotion, and its state is C(ready).
-          C(promoted) is true after a promotion, and C(promoted_groups) is the hostlist of the groups whose promoted version it is now.
-        - These four keys are missing if they are false or empty.
+        - Built versions, newest first, each with C(id), C(created), C(kernver), C(author), C(state), C(ready) and C(heads).
+        - The state is C(draft), C(promoted), C(pinned), C(failed) or C(rolled-back). C(ready) is true once enough heads have a copy.
+        - C(comment) is the note of the build, and C(promoted_groups) is the hostlist of the groups that boot the version. Empty keys are missing.
       type: list
-      sample: [{id: 5f0c2a9be1d37a64, state: boots, heads: [head1, head2], promoted: true, promoted_groups: compute}]
+      sample: [{id: 5f0c2a9be1d37a64, state: promoted, ready: true, heads: [head1, head2], promoted_groups: compute}]
     comment:
       description: Comment. Null if there is none.
       type: str
@@ -279,7 +271,7 @@ def wait_replicated(task, version):
     """Return when enough heads hold the version, so that nodes can boot it."""
     deadline = time.monotonic() + REPLICATE_DEADLINE
     path = url("/v1/osimages/%s", task.name)
-    while any(v["id"] == version and v["state"] == "replicating" for v in task.client.get(path)["versions"]):
+    while any(v["id"] == version and not v.get("ready", True) for v in task.client.get(path)["versions"]):
         if time.monotonic() > deadline:
             text = "version %s of '%s' is built, but too few heads hold it: see `luna head list`" % (version, task.name)
             raise Refused("unavailable", text, task.noun, task.name)
@@ -314,39 +306,27 @@ def pack(task: Task) -> Optional[str]:
     return made
 
 
-def check_staged(task: Task) -> None:
-    """Refuse a promotion before the task builds, because the build of an osimage that is not staged goes to all nodes."""
-    image = task.get()
-    staged = task.params["staged"]
-    if staged is None:
-        staged = image and image.get("staged")
-    if not staged:
-        text = "osimage '%s' is not staged, so nodes boot each build at once: set staged: true, or leave out promote" % task.name
-        raise Refused("refused", text, task.noun, task.name)
-
-
-def newest_except(versions: list, withdrawn: Optional[str]) -> Optional[str]:
-    """Return the ID of the newest version that is not in the field withdrawn of an osimage."""
-    return next((v["id"] for v in versions if v["id"] not in (withdrawn or "").split(",")), None)
-
-
 def promote(task: Task, built: Optional[str]) -> None:
     """Promote a version for all groups. The request names it, so that another build cannot change the meaning of a repetition."""
     p = task.params
     image = task.get() or dict(versions=[])  # check mode has not added it
     version = p["promote"]
     if version == "newest":
-        version = built or newest_except(image["versions"], image.get("withdrawn"))
+        version = built or next((v["id"] for v in image["versions"] if v["state"] != "rolled-back"), None)
+        state = next((v["state"] for v in image["versions"] if v["id"] == version), None)
+        if state in ("rolled-back", "failed"):
+            text = "version %s of '%s' has the state %s: correct the tree, or name the version in promote" % (version, task.name, state)
+            raise Refused("refused", text, task.noun, task.name)
     if not version:
         if task.check and p["pack"]:
             return  # the first build is promoted anyway
         raise Refused("refused", "osimage '%s' has no version to promote: build one with pack: true" % task.name, task.noun, task.name)
     matches = [v for v in image["versions"] if v["id"].startswith(version.lower())]
-    if task.check and len(matches) == 1 and (not image["staged"] or matches[0]["state"] == "replicating"):
-        task.changed = True  # the head would refuse the dry run, because check mode has neither staged the osimage nor waited
+    if task.check and len(matches) == 1 and not matches[0]["ready"]:
+        task.changed = True  # the head would refuse the dry run, because check mode has not waited
         task.messages.append("version %s would be promoted" % matches[0]["id"])
         return
-    if task.check and not matches and not image.get("staged"):
+    if task.check and not matches:
         raise Refused("not-found", "osimage '%s' has no version '%s'" % (task.name, version), "version", version)
     if len(matches) == 1 and not task.check:
         wait_replicated(task, matches[0]["id"])
@@ -361,9 +341,9 @@ def rollback(task: Task) -> None:
         task.write("POST", path + url("?to=%s", to))
         return
     # A second request would go back one more version, so the repetition names the target. The first request does not, because
-    # naming a version can promote it for groups of a staged osimage that have their own earlier version.
-    versions = task.client.get(url("/v1/osimages/%s", task.name))["versions"]
-    target = newest_except(versions, task.client.preview("POST", path, None)["changes"][0]["after"]["withdrawn"])
+    # that would also roll back the drafts.
+    after = task.client.preview("POST", path, None)["changes"][0]["after"]
+    target = after.get("promoted") or task.get()["torrent"]
     task.write("POST", path, repeat=("POST", path + url("?to=%s", target), None))
 
 
@@ -453,8 +433,6 @@ def main():
         imports = p["source"] and not p["digest"]
         if imports and p["unpack"]:
             task.refuse("source and unpack both replace the tree: give one of them")
-        if p["promote"]:
-            check_staged(task)
         if imports:
             # The import records the source and the path, if it succeeds.
             fields = {name: value for name, value in fields.items() if name not in ("source", "path")}
