@@ -20,7 +20,8 @@ func statusCommand(a *app) *cobra.Command {
 		Short: "Show the state of the cluster and all known problems",
 		Long: `Show the state of the cluster on one screen: the heads and their quorum, the DHCP
 server of each network, the images and the heads with a copy, and the states of the
-nodes: see luna node status --help.
+nodes: see luna node status --help. A line Rollout shows who redeploys nodes at the
+moment, and how many are done.
 
 The last section lists all known problems: of heads (not reachable, a disk that is
 more than 90 % full, a clock that differs by more than 2 s), of images and networks,

@@ -23,6 +23,8 @@ import (
 type Steps struct {
 	// Sent, if not nil, records that a node gets a part of its settings from an inventory.
 	Sent func(inv *inventory.Inventory, n *inventory.Node, part string)
+	// Board receives the progress of rollouts.
+	Board *Board
 
 	mesh  *mesh.Mesh
 	files *boot.Files
@@ -30,7 +32,9 @@ type Steps struct {
 
 // New returns the Steps of a head.
 func New(m *mesh.Mesh, files *boot.Files) *Steps {
-	return &Steps{mesh: m, files: files}
+	board := &Board{notices: map[[2]string]notice{}}
+	m.ReportStatus(board.addTo)
+	return &Steps{Board: board, mesh: m, files: files}
 }
 
 // Deployments describes the nodes for a rollout that tries some drafts. A state has only the name of its node.

@@ -144,11 +144,12 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 		return api.ClusterStatus{}, err
 	}
 	inv, now := m.Present(), m.Clocks.Now()
-	nodes, votes := reviewNodes(inv, now, r.Progress(ctx)), m.Votes()
+	answers := m.AskAll(ctx)
+	nodes, votes := reviewNodes(inv, now, progressIn(answers)), m.Votes()
 	s := api.ClusterStatus{
 		Asked: m.Name, Format: inv.Format(), Heads: heads, Duties: dutiesOf(inv), Images: imagesOf(inv), Leader: m.Leader(),
 		Nodes: nodes.counts, Problems: nodes.list(), Service: nodes.service, Maintenance: nodes.maintenance,
-		Voters: len(votes.All), Alive: len(votes.Fit), Quorum: len(votes.All)/2 + 1,
+		Voters: len(votes.All), Alive: len(votes.Fit), Quorum: len(votes.All)/2 + 1, Rollouts: rolloutsIn(answers),
 	}
 	pendingWipes := erasure.PendingWipes(inv)
 	for _, erases := range slices.Sorted(maps.Keys(pendingWipes)) {

@@ -21,7 +21,7 @@ var statusSource string
 
 var statusTemplate = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("status").Funcs(template.FuncMap{
-		"hosts": SomeNodes, "printable": terminal.Printable, "line": terminal.SingleLine, "counts": CountsText,
+		"hosts": SomeNodes, "printable": terminal.Printable, "line": terminal.SingleLine, "counts": CountsText, "time": shortTime,
 	}).Parse(statusSource))
 })
 

@@ -91,6 +91,18 @@ function wipesPanel(name) {
 	return wipes;
 }
 
+// rolloutsPanel shows who redeploys nodes at the moment.
+function rolloutsPanel() {
+	const rollouts = panel("Running rollouts", "/v1/status", s => s.rollouts &&
+		table(["Nodes", "Done", "Failed", "User", "Since", "Version"], s.rollouts.map(r => [
+			nodeLinks(r.nodes),
+			[el("div", {class: "nowrap"}, `${r.done.toLocaleString()} of ${r.total.toLocaleString()}`), el("progress", {max: r.total, value: r.done, "aria-label": "Rollout of " + r.owner})],
+			r.failed, `${r.owner} from ${r.from}` + (r.commands > 1 ? `, ${r.commands} commands` : ""), time(r.since), r.versions.map(shortID).join(", "),
+		])), "full");
+	rollouts.section.hidden = true;
+	return rollouts;
+}
+
 const progressPanel = () => panel("Target versions", "/v1/overview", o => o.groups &&
 	table(["Group", "Progress", "Booting", "Outdated", "Problems", "Other", "Target version"], o.groups.map(g => [
 		g.group,
@@ -241,10 +253,10 @@ export function panelsOf(path, page) {
 	if (node) return [node, [statePanel, wipesPanel, nodePanel, problemsPanel, hardwarePanel, filesPanel, bootsPanel, eventsPanel].map(p => p(node))];
 	return {
 		nodes: ["Nodes", [tablePanel(page)]],
-		boot: ["Boot", [progressPanel(), bootPanel(), problemsPanel()]],
+		boot: ["Boot", [rolloutsPanel(), progressPanel(), bootPanel(), problemsPanel()]],
 		heads: ["Heads", [headsPanel()]],
 		images: ["Images", [imagesPanel(), progressPanel()]],
 		machines: ["Node discovery", [machinesPanel()]],
 		changes: ["Changes", [changesPanel(100, "full")]],
-	}[path] ?? ["Overview", [wipesPanel(), nodesPanel(page), problemsPanel(), changesPanel(5, "wide"), quorumPanel()]];
+	}[path] ?? ["Overview", [wipesPanel(), rolloutsPanel(), nodesPanel(page), problemsPanel(), changesPanel(5, "wide"), quorumPanel()]];
 }
