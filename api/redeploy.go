@@ -23,7 +23,6 @@ type Deployment struct {
 	Rollback   string           `json:"rollback,omitempty" doc:"command that replaces the target version with an earlier version"`
 	LocalBoot  bool             `json:"localboot,omitempty" doc:"the node boots from its own disk"`
 	Installed  bool             `json:"installed,omitempty" doc:"the node has root=disk and a finished installation"`
-	KeepsData  bool             `json:"keeps_data,omitempty" doc:"the disks of the node have a system or a file system that outlasts a restart"`
 	Reinstall  bool             `json:"reinstall,omitempty" doc:"an administrator has requested a reinstallation"`
 	Erases     string           `json:"erases,omitempty" doc:"what the next boot erases, as in the field armed of the status"`
 	Service    bool             `json:"service,omitempty" doc:"the node starts a shell or a netboot entry instead of an installation"`

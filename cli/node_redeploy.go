@@ -24,22 +24,23 @@ tries each new version or new setting first, then the other nodes follow in batc
 heads keep the result for all commands: a proven change needs no further canary, and a
 failed change reaches no further node without --overrule.
 Current nodes do not restart, so repeat the command after an interruption. They must be
-healthy, too. The command does not wait for jobs: with Slurm, see luna node slurm-reboot.
+healthy, too. Without --batch, the first batch has 32 nodes, and each batch without a failure
+doubles the next one.
 
 Nodes get the version that is promoted for their group. Only an administrator tries a draft:
 with --version, or the newest build by naming its group with %, without --settings and
 --promoted. A healthy canary promotes the draft for its group. The command stops if a group
 gets another version meanwhile, as by a rollback.
 
-A node is reset through its BMC. Without a BMC, it reboots over SSH. With --kexec, the
-node gets its kernel over SSH, and skips its firmware. If this fails, or if the node
-does not return, the node restarts through its firmware. The SSH login is that of luna
-node sync.
+Directly before its restart, the command logs in to a node as luna node sync does, and looks for
+processes of ordinary users. A node that has some, or that refuses the login, is busy and keeps
+running: repeat the command later, or add --kill-jobs. To wait for the jobs of Slurm, see
+luna node slurm-reboot.
 
-With --clean, a running system shuts down first, over SSH or else through its BMC. It is
-reset only if it has not done so after 5 minutes, or the time in --shutdown-timeout. This is
-the default for nodes with a preserved file system, root=disk or localboot, and
---clean=false turns it off.
+A running system shuts down first, over SSH or else through its BMC. It is reset only if it
+has not done so after 5 minutes, or the time in --shutdown-timeout. With --kexec, the node gets
+its kernel over SSH, and skips its firmware. If this fails, or if the node does not return, the
+node restarts through its firmware.
 
 A node is back when it is installed, and its new system answers pings or SSH. If
 the old system answered SSH or admitted root, the new system must do so, too. The
@@ -49,8 +50,8 @@ node, the command prints the commands for the rollback. Broken nodes go last, an
 failures do not count against a change. Nodes in maintenance are skipped, unless NAME is
 only such a node.
 
-Exit status: 0 success, 1 a node or its canary has failed or could not be restarted, 2 wrong
-usage or no answer of a head, 130 interrupted, 255 a node does not exist.
+Exit status: 0 success, 1 a node or its canary has failed, is busy or could not be restarted,
+2 wrong usage or no answer of a head, 130 interrupted, 255 a node does not exist.
 `
 
 func nodeRedeploy(a *app) *cobra.Command {
@@ -68,6 +69,7 @@ func nodeRedeploy(a *app) *cobra.Command {
 			if err := o.complete(a, s); err != nil {
 				return err
 			}
+			o.Grows = !s.given("batch")
 			ctx, stop := untilHangup(ctx)
 			defer stop()
 			err := o.run(ctx, s)
@@ -80,7 +82,8 @@ func nodeRedeploy(a *app) *cobra.Command {
 	o.out.list(named(c))
 	o.declare(c)
 	f := c.Flags()
-	f.IntVar(&o.Batch, "batch", rollout.DefaultBatch, "number of nodes that restart together; 0 means all nodes")
+	f.IntVar(&o.Batch, "batch", rollout.DefaultBatch, "fixed number of nodes that restart together; 0 means all nodes. Without the option, batches grow")
+	f.BoolVar(&o.KillJobs, "kill-jobs", false, "also restart nodes on which users have processes, or that refuse the login")
 	f.IntVar(&o.MaxFailures, "max-failures", 0, "number of failed nodes after which the command still continues")
 	f.BoolVar(&o.Settings, "settings", false, "also restart running nodes whose settings need a restart, or are unknown")
 	f.BoolVar(&o.Force, "force", false, "also restart nodes that are current, are off, have never booted, or boot from their disk")
@@ -103,7 +106,6 @@ func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
 type redeploying struct {
 	rollout.Options
 	out        output
-	clean      bool
 	keys       []string
 	knownHosts string
 	port       int
@@ -125,7 +127,6 @@ func (o *redeploying) declare(c *cobra.Command) {
 	f.StringArrayVarP(&o.keys, "identity", "i", nil, "file with the private SSH key; can be repeated")
 	f.StringVar(&o.knownHosts, "known-hosts", "", "file with further host keys that are accepted for all nodes")
 	f.IntVar(&o.port, "port", filesync.DefaultPort, "port of sshd on the nodes")
-	f.BoolVar(&o.clean, "clean", false, "shut each system down first; the default for nodes that keep data on their disks, unless --clean=false")
 	f.DurationVar(&o.ShutdownTimeout, "shutdown-timeout", rollout.DefaultShutdownTimeout, "time for a clean shutdown, after which the node is reset")
 }
 
@@ -135,16 +136,13 @@ func (o *redeploying) complete(a *app, s *session) error {
 	if !s.given("timeout") && s.cmd.Root().PersistentFlags().Changed("timeout") {
 		o.Timeout = a.timeout // from luna --timeout TIME node redeploy
 	}
-	if s.given("clean") {
-		o.Clean = &o.clean
-	}
 	switch {
 	case min(o.Canaries, o.Batch, o.MaxFailures) < 0:
 		return usagef("the arguments --canary, --batch and --max-failures cannot be negative")
 	case o.Timeout < 0:
 		return usagef("argument --timeout: %v is not a valid timeout: give one such as 90s, or 0 to wait for ever", o.Timeout)
 	case o.ShutdownTimeout < time.Second:
-		return usagef("argument --shutdown-timeout: %v is too short for a shutdown: give a time such as 10m, or use --clean=false", o.ShutdownTimeout)
+		return usagef("argument --shutdown-timeout: %v is too short for a shutdown: give a time such as 10m", o.ShutdownTimeout)
 	case o.port < 1 || o.port > 65535:
 		return usagef("argument --port: %d is not a port: write a number from 1 to 65535", o.port)
 	case s.given("version") && o.Version == "":
@@ -198,7 +196,7 @@ func (o *redeploying) run(ctx context.Context, s *session) error {
 		return err
 	}
 	var problems []string
-	for _, state := range []string{rollout.Failed, rollout.Missed} {
+	for _, state := range []string{rollout.Failed, rollout.Missed, rollout.Busy} {
 		if names := report.In(state); names != nil {
 			problems = append(problems, state+": "+hostlist.Compress(names))
 		}

@@ -20,7 +20,7 @@ func TestRedeployTimeout(t *testing.T) {
 func TestShutdownTimeout(t *testing.T) {
 	for _, command := range [][]string{{"redeploy", "node001"}, {"slurm-reboot"}} {
 		args := append([]string{"--server", populatedHead(t), "node"}, command...)
-		code, _, stderr := runLuna(t, append(args, "--clean", "--shutdown-timeout", "0")...)
+		code, _, stderr := runLuna(t, append(args, "--shutdown-timeout", "0")...)
 		if code != 2 || !strings.Contains(stderr, "0s is too short for a shutdown") {
 			t.Errorf("%s: exit status %d: %s", command[0], code, stderr)
 		}

@@ -22,8 +22,8 @@ in /etc/luna/slurm-reboot.conf. The command ends when it has no work.
 
 Nodes get the promoted version. To try a draft, run luna node redeploy NODE --version ID on an idle node.
 
-Nodes shut down first as in luna node redeploy: see --clean. Before the reset of a node that has
-not shut down after --shutdown-timeout, the command asks Slurm again.
+Nodes shut down first as in luna node redeploy, but Slurm decides whether they have jobs. Before the
+reset of a node that has not shut down after --shutdown-timeout, the command asks Slurm again.
 
 A node takes no job until it is back and healthy, as luna node redeploy defines it. A failed node
 stays drained with the reason. A node that was not restarted returns to service, unless

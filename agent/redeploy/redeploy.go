@@ -56,7 +56,6 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node, d
 		d.Reinstall = inv.PendingReinstallation(n).Replaces()
 		d.Erases = restarts.Known(n)
 		d.Installed = method.KeepsSystem(inv, n)
-		d.KeepsData = method.KeepsData(inv, n)
 		if err := boot.Refusal(site, n); err != nil {
 			d.Refusal = err.Error()
 		}

@@ -96,17 +96,6 @@ func KeepsSystem(inv *inventory.Inventory, n *inventory.Node) bool {
 	return Root(g.GroupSettings) == plan.RootDisk && !request.Replaces() && (request.KeepSystem || MayHaveSystem(inv.StoredStatus(n.ID), g))
 }
 
-// KeepsData reports whether the disks of a node have a system or a file system that outlasts a restart.
-func KeepsData(inv *inventory.Inventory, n *inventory.Node) bool {
-	g, _ := inv.GroupByID(n.Group)
-	sets, _ := DiskSets(g.GroupSettings)
-	preserves := slices.ContainsFunc(sets, func(s plan.DiskSet) bool {
-		return slices.ContainsFunc(s.Volumes, func(v plan.Volume) bool { return v.Preserve })
-	})
-	hasSystem := n.LocalBoot || Root(g.GroupSettings) == plan.RootDisk || MayHaveSystem(inv.StoredStatus(n.ID), g)
-	return preserves || hasSystem
-}
-
 // lacksResult reports whether the node has booted again after an installation whose result has not arrived.
 func lacksResult(s inventory.Status) bool {
 	return s.Disks.ClosingRun != "" && s.Disks.ClosingRun != s.Run

@@ -21,7 +21,9 @@ const waitInterval = 2 * time.Second
 func (r *rollout) ask(ctx context.Context, request canary.TurnRequest) (canary.Turns, error) {
 	request.Rollout = r.id
 	request.Canaries = r.Canaries
-	request.Batch = r.Batch
+	if !request.Plan { // see divide
+		request.Batch = r.Batch
+	}
 	request.Kexec = r.Kexec
 	request.Check = r.checkDigest()
 	request.Tests = r.tests()
@@ -56,7 +58,7 @@ func (o Options) hasTest(test string) bool {
 }
 
 func (r *rollout) wishes(ctx context.Context, open []*node) []canary.TurnWish {
-	peers := r.newPeers()
+	peers := newPeers(r.cluster)
 	all := make([]canary.TurnWish, len(open))
 	for i, n := range open {
 		s := n.api.Standing
@@ -68,7 +70,7 @@ func (r *rollout) wishes(ctx context.Context, open []*node) []canary.TurnWish {
 			w.PeerSSH = n.hasLostSSH() || peers.answer(ctx, s.Peers)
 		}
 		if !w.Login {
-			w.PeerLogin = peers.showRightKeys(ctx, n)
+			w.PeerLogin = peers.showRightKeys(ctx, n.api, n.access.hasSSH())
 		}
 		all[i] = w
 	}
@@ -156,6 +158,8 @@ func (r *rollout) await(ctx context.Context, busy []string) error {
 
 // plan is the step of a dry run.
 func (r *rollout) plan(ctx context.Context, open []*node) (stopped string, _ error) {
+	r.markBusy(ctx, open)
+	open = only(open, func(n *node) bool { return n.State == Pending })
 	if stopped := r.review(nil); stopped != "" || open == nil {
 		return stopped, nil
 	}
@@ -168,7 +172,7 @@ func (r *rollout) plan(ctx context.Context, open []*node) (stopped string, _ err
 		return "", err
 	}
 	r.batches = 1
-	for _, n := range r.assign(answer.Turns) {
+	for _, n := range r.assign(r.divide(answer.Turns)) {
 		r.describePlan(n)
 	}
 	switch {
@@ -180,6 +184,27 @@ func (r *rollout) plan(ctx context.Context, open []*node) (stopped string, _ err
 	return r.explain(answer.Obstacles[0]), nil
 }
 
+// divide splits the rounds of a plan into batches.
+func (r *rollout) divide(plan []canary.Turn) (divided []canary.Turn) {
+	size := r.Batch
+	round := 0
+	filled := 0 // places in the present batch
+	for i, turn := range plan {
+		isFull := size > 0 && filled == size
+		if i > 0 && (isFull || turn.Round != plan[i-1].Round) {
+			round++
+			size = r.grow(size, filled)
+			filled = 0
+		}
+		if !turn.Canary {
+			filled++
+		}
+		turn.Round = round
+		divided = append(divided, turn)
+	}
+	return divided
+}
+
 func (r *rollout) describePlan(n *node) {
 	n.State = Planned
 	switch {
@@ -187,12 +212,11 @@ func (r *rollout) describePlan(n *node) {
 		n.Reason = "the node has begun a boot, and restarts only if it does not return"
 	case n.turn.Kexec:
 		n.Method = ByKexec
-	case n.api.BMC:
+	case n.api.BMC && !n.access.hasLogin:
 		n.Method = ByBMC
 	default:
 		n.Method = ByReboot
 	}
-	r.planShutdown(n)
 	if n.api.Erases != "" {
 		n.Notes = append(n.Notes, "the restart erases "+n.api.Erases)
 	}

@@ -64,7 +64,6 @@ func (r *rollout) run(ctx context.Context, nodes []*node) error {
 	defer cancel()
 	b := &batch{rollout: r, title: titleOf(nodes[0]), open: map[*node]chan observation{}, polled: time.Now(), renewed: time.Now(), held: time.Now()}
 	r.progress(b.title + ": " + hostlistOf(nodes))
-	b.announceShutdowns(nodes)
 	events := make(chan event)
 	for _, n := range nodes {
 		b.open[n] = make(chan observation, 1)
@@ -126,7 +125,7 @@ func (b *batch) handle(e event) {
 		b.results = append(b.results, e.ended.record)
 	}
 	switch {
-	case n.State == Failed || n.State == Missed:
+	case n.State == Failed, n.State == Missed, n.State == Busy:
 		b.progress(n.Node + ": " + n.State + ": " + n.Reason)
 	case n.State == Redeployed && n.Canary:
 		b.progress(fmt.Sprintf("%s: back and healthy after %.0f s", n.Node, n.Seconds))

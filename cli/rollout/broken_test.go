@@ -49,14 +49,14 @@ var brokenStories = map[string]func(w *world){
 		w.advice = "luna osimage rollback compute"
 		w.build("")
 		w.hang(w.hosts[0])
-		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", n1FailsAlone)
+		w.expect("*", with(""), "n1 reset, n2 reboot, n3 reboot", n1FailsAlone)
 		w.expectText("^batch 3: n1$")
 		w.expectWarnings(0)
 	},
 	"a broken machine is no canary for new settings": func(w *world) {
 		w.hang(w.hosts[0])
 		w.setOptions("good")
-		w.expect("*", with("settings"), "n1 reset, n2 reset, n3 reset", n1FailsAlone)
+		w.expect("*", with("settings"), "n1 reset, n2 reboot, n3 reboot", n1FailsAlone)
 		w.expectText("^canary: n2$")
 		w.expectWarnings(0)
 	},
@@ -82,7 +82,7 @@ var brokenStories = map[string]func(w *world){
 		}()
 		time.Sleep(10 * time.Second) // of the simulated clock
 		begin := time.Now()
-		w.expect("n[2-3]", with(""), "n2 reset, n3 reset", "redeployed redeployed")
+		w.expect("n[2-3]", with(""), "n2 reboot, n3 reboot", "redeployed redeployed")
 		if waited := time.Since(begin); waited > time.Minute {
 			w.t.Errorf("the command took %v", waited)
 		}
@@ -98,20 +98,20 @@ var brokenStories = map[string]func(w *world){
 		tolerant.MaxFailures = 1
 		w.expect("n[1-2]", with(""), "n2 reset", "pending failed .*")
 		w.locked(func() { w.hosts[0].isDead = false })
-		w.expect("n[1-2]", tolerant, "n1 reset, n2 reset", "redeployed failed [^;]*")
+		w.expect("n[1-2]", tolerant, "n1 reset, n2 button", "redeployed failed [^;]*")
 	},
 	"a current node without SSH waits for the healthy nodes": func(w *world) {
 		w.build("")
 		w.expectCanaries("n1", with(""), "n1")
 		w.locked(func() { w.hosts[0].faults = []string{"sshd"} })
-		w.expect("*", with(""), "n2 reset, n3 reset", "failed .* redeployed redeployed; the current node n1 has failed")
+		w.expect("*", with(""), "n2 reboot, n3 reboot", "failed .* redeployed redeployed; the current node n1 has failed")
 	},
 	"a current node that fails a check of its peer holds nobody back": func(w *world) {
 		w.build("")
 		w.expectCanaries("n[1-2]", with("check"), "n1")
 		w.locked(func() { w.hosts[0].faults = []string{"check"} })
 		w.expect("n1,n3", with("check"), "", "failed .* pending; the current node n1 has failed") // the check may be wrong
-		w.expect("*", with("check"), "n3 reset", "failed .* current redeployed; the current node n1 has failed")
+		w.expect("*", with("check"), "n3 reboot", "failed .* current redeployed; the current node n1 has failed")
 	},
 	"a node that was switched off in good health can condemn a change": func(w *world) {
 		w.powerOff(w.hosts[0])
@@ -141,21 +141,21 @@ var brokenStories = map[string]func(w *world){
 	"a node in maintenance obeys only its own name": func(w *world) {
 		w.setMaintenance("n1", "ticket 4712")
 		w.build("")
-		w.expect("*", with("force"), "n2 reset, n3 reset", "skipped redeployed redeployed")
+		w.expect("*", with("force"), "n2 reboot, n3 reboot", "skipped redeployed redeployed")
 		w.expectText(`in maintenance \(ticket 4712\)`)
 		w.expect("@maintenance", with("force"), "", "skipped")
 		slurm := with("force")
 		slurm.Guard = func(context.Context, string) error { return nil }
 		w.expect("n1", slurm, "", "skipped")
-		w.expect("n1", with(""), "n1 reset", "redeployed")
+		w.expect("n1", with(""), "n1 reboot", "redeployed")
 		w.build("init")
-		w.expect("n1", with(""), "n1 reset", "failed .*")
+		w.expect("n1", with(""), "n1 reboot", "failed .*")
 		w.expectWarnings(0)
 	},
 	"the verdict of a canary stays in its maintenance, and another node tries the correction": func(w *world) {
 		w.expectCanaries("*", with("force"), "n1")
 		w.setOptions("init=bad")
-		w.expect("*", with("settings"), "n1 reset", n1Fails)
+		w.expect("*", with("settings"), "n1 reboot", n1Fails)
 		w.setMaintenance("n1", "broken")
 		w.expect("*", with("settings"), "", "skipped pending "+n1Stops)
 		w.expectText("warning: the settings .* have failed on n1.*luna node redeploy %cpu --settings --overrule$")
@@ -167,14 +167,14 @@ var brokenStories = map[string]func(w *world){
 		w.build("kernel")
 		short := with("")
 		short.Timeout = 10 * time.Second
-		w.expect("*", short, "n1 reset", n1Fails)
+		w.expect("*", short, "n1 reboot", n1Fails)
 		w.build("script")
 		w.expect("*", with(""), "n1 reset", n1Fails)
 	},
 	"the status names a command that works for a canary that is off": func(w *world) {
 		w.expectCanaries("*", with("force"), "n1")
 		w.setOptions("init=bad")
-		w.expect("*", with("settings"), "n1 reset", n1Fails)
+		w.expect("*", with("settings"), "n1 reboot", n1Fails)
 		w.powerOff(w.hosts[0])
 		w.setOptions("good")
 		w.expect("*", with("settings"), "", "skipped pending "+n1Stops)
@@ -185,15 +185,15 @@ var brokenStories = map[string]func(w *world){
 	"an overruled canary does not try again first": func(w *world) {
 		w.hosts[0].isDefective = true
 		w.build("")
-		w.expect("*", with(""), "n1 reset", n1Fails)
-		w.expect("*", with("overrule"), "n1 reset, n2 reset, n3 reset", n1FailsAlone)
+		w.expect("*", with(""), "n1 reboot", n1Fails)
+		w.expect("*", with("overrule"), "n1 reset, n2 reboot, n3 reboot", n1FailsAlone)
 		w.expectWarnings(0)
 	},
 	"a suspected machine blocks nothing in its maintenance": func(w *world) {
 		w.build("")
 		w.powerOn(w.hosts[1])
 		w.hosts[0].isDefective = true
-		w.expect("n1,n3", with(""), "n1 reset", "failed .* pending; the canary n1 has failed")
+		w.expect("n1,n3", with(""), "n1 reboot", "failed .* pending; the canary n1 has failed")
 		w.expectText("suspect the machine.*`luna node set n1 maintenance=broken`")
 		w.setMaintenance("n1", "broken")
 		w.expectCanaries("n1,n3", with(""), "n3")
@@ -204,7 +204,7 @@ var brokenStories = map[string]func(w *world){
 		w.expectCanaries("n[2-3]", with("settings"), "n2")
 		w.hosts[0].isDefective = true
 		w.apply(`{"nodes": {"n1": {"group": "gpu"}}}`)
-		w.expect("n1", with("settings"), "n1 reset", "failed .*")
+		w.expect("n1", with("settings"), "n1 reboot", "failed .*")
 		w.expectWarnings(0)
 		w.expectCanaries("n[2-3]", with("force"))
 	},
@@ -212,7 +212,7 @@ var brokenStories = map[string]func(w *world){
 		w.expectCanaries("*", with("force"), "n1")
 		w.apply(`{"nodes": {"n1": {"vars": {"rank": "bad"}}, "n2": {"vars": {"rank": "worse"}}}}`)
 		w.hosts[0].isDefective = true
-		w.expect("*", with("force"), "n1 reset", n1Fails)
+		w.expect("*", with("force"), "n1 reboot", n1Fails)
 		w.expect("n2", with("force"), "", n1Stops)
 		w.expectCanaries("n3", with("force"))
 	},
@@ -221,13 +221,13 @@ var brokenStories = map[string]func(w *world){
 		w.hosts[0].refusal = released.DisksRefused + "sda has other data" + released.ToPermit + "luna node reinstall n1 --wipe"
 		tolerant := with("")
 		tolerant.MaxFailures = 1
-		w.expect("*", tolerant, "n1 reset, n2 reset, n3 reset", "failed .* redeployed redeployed")
+		w.expect("*", tolerant, "n1 reboot, n2 reboot, n3 reboot", "failed .* redeployed redeployed")
 		w.expectWarnings(0)
 	},
 	"a layout that would lose the node's own data is a failed change": func(w *world) {
 		w.build("")
 		w.hosts[0].refusal = released.DisksRefused + "no space" + released.OwnLoss + "/data" + released.ToPermit + "luna node reinstall n1 --wipe --erase-kept"
-		w.expect("*", with(""), "n1 reset", n1Fails)
+		w.expect("*", with(""), "n1 reboot", n1Fails)
 	},
 }
 
@@ -250,7 +250,7 @@ func TestThreeFailuresInTheLastBatch(t *testing.T) {
 		tolerant := with("")
 		tolerant.MaxFailures = 9
 		const verdict = `n\[2-4\] failed, so the change itself counts as failed; luna osimage rollback compute; .*`
-		w.expect("*", tolerant, "n1 reset, n2 reset, n3 reset, n4 reset", "redeployed failed .*; "+verdict)
+		w.expect("*", tolerant, "n1 reboot, n2 reboot, n3 reboot, n4 reboot", "redeployed failed .*; "+verdict)
 	})
 }
 

@@ -34,7 +34,7 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 		nodes = append(nodes, n)
 	}
 	r.probe(ctx, nodes)
-	peers := r.newPeers()
+	peers := newPeers(r.cluster)
 	for _, n := range nodes {
 		n.State, n.Reason = r.decide(n)
 		n.action = r.actionOf(n)
@@ -189,7 +189,7 @@ func (n *node) neededHealth(ctx context.Context, peers *peers) state.Health {
 	s := n.api.Standing
 	health := s.Health
 	if !n.access.hasLogin {
-		health.Login = s.Check == canary.TestLogin || (health.Login && peers.showRightKeys(ctx, n))
+		health.Login = s.Check == canary.TestLogin || (health.Login && peers.showRightKeys(ctx, n.api, n.access.hasSSH()))
 	}
 	if n.access.hasSSH() || s.State.MayBeBroken() || len(s.Peers) == 0 {
 		return health

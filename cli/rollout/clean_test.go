@@ -17,26 +17,16 @@ import (
 	"github.com/clustervision/luna/node/state"
 )
 
-var errUnexpectedShutdown = errors.New("these nodes keep no data")
-
-func (*site) Shutdown(context.Context, string, time.Duration) (string, error) {
-	return "", errUnexpectedShutdown
-}
-
-func (*process) Shutdown(context.Context, string, time.Duration) (string, error) {
-	return "", errUnexpectedShutdown
-}
-
 const forever = 1000 * time.Hour
 
-// stoppable is a process whose hosts keep data, and need time to shut down. The fields apply to all hosts.
+// stoppable is a process whose hosts need time to shut down. The fields apply to all hosts.
 type stoppable struct {
 	*process
 	stopTime time.Duration // for which a system still answers after the request
 	darkTime time.Duration // of the rest of the shutdown, without a network
 	selfTest time.Duration // of the firmware after a clean shutdown
 
-	keepsNothing, noKey, ignoresButton, refusesShutdown, headFails bool
+	noKey, ignoresButton, refusesShutdown, headFails bool
 
 	start  time.Time
 	orders []string // "MINUTE NODE ORDER"
@@ -72,14 +62,6 @@ func (s *stoppable) beginSelfTest(h *host) {
 	s.later(h, s.selfTest, func() { s.restart(h, "firmware") })
 }
 
-func (s *stoppable) Deployments(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]api.Deployment, error) {
-	all, err := s.process.Deployments(ctx, nodes, kexec, aim)
-	for i := range all {
-		all[i].KeepsData = !s.keepsNothing
-	}
-	return all, err
-}
-
 func (s *stoppable) LogIn(ctx context.Context, d api.Deployment) (filesync.Survey, error) {
 	if s.noKey {
 		return filesync.Survey{}, errors.New("no SSH key")
@@ -87,8 +69,15 @@ func (s *stoppable) LogIn(ctx context.Context, d api.Deployment) (filesync.Surve
 	return s.process.LogIn(ctx, d)
 }
 
-func (s *stoppable) Reboot(ctx context.Context, d api.Deployment) error {
+func (s *stoppable) Idle(ctx context.Context, d api.Deployment) error {
 	if _, err := s.LogIn(ctx, d); err != nil {
+		return err
+	}
+	return s.process.Idle(ctx, d)
+}
+
+func (s *stoppable) Reboot(ctx context.Context, d api.Deployment, onlyIdle bool) error {
+	if err := s.Idle(ctx, d); err != nil && (onlyIdle || !isBusy(err)) {
 		return err
 	}
 	s.order(d.State.Name, "reboot")
@@ -186,26 +175,16 @@ var cleanStories = map[string]func(ctx context.Context, s *stoppable, o Options)
 	"a batch shuts down in parallel, and not in the time of the boot": func(ctx context.Context, s *stoppable, o Options) {
 		s.stopTime = 4 * time.Minute
 		s.expect(ctx, "*", o, "0 n1 reboot, 4 n2 reboot, 4 n3 reboot", "redeployed reboot; redeployed reboot; redeployed reboot")
-		s.expectText(`^batch 2: shutting down n\[2-3\], with a reset only after 5m0s$`)
 	},
 	"the same without a key": func(ctx context.Context, s *stoppable, o Options) {
 		s.stopTime, s.noKey = 4*time.Minute, true
 		s.expect(ctx, "*", o, "0 n1 button, 4 n2 button, 4 n3 button", "redeployed bmc; redeployed bmc; redeployed bmc")
 	},
-	"the option overrides the disks": func(ctx context.Context, s *stoppable, o Options) {
-		o.Clean = new(false)
-		s.expect(ctx, "n1", o, "0 n1 reset", "redeployed bmc")
-		o.Clean, s.keepsNothing = nil, true
-		s.expect(ctx, "n2", o, "0 n2 reset", "redeployed bmc")
-		o.Clean = new(true)
-		s.expect(ctx, "n3", o, "0 n3 reboot", "redeployed reboot")
-	},
 	"a dry run": func(ctx context.Context, s *stoppable, o Options) {
-		const note = " the system shuts down first, with a reset only after 5m0s"
 		o.DryRun = true
-		s.expect(ctx, "n1", o, "", "planned reboot"+note)
+		s.expect(ctx, "n1", o, "", "planned reboot")
 		s.noKey = true
-		s.expect(ctx, "n1", o, "", "planned bmc"+note)
+		s.expect(ctx, "n1", o, "", "planned bmc")
 		o.Kexec = true
 		s.expect(ctx, "n1", o, "", "planned kexec")
 	},
@@ -302,7 +281,7 @@ func TestCleanRestarts(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, 0, 3, 0)
 				w.build("")
-				o := with("")
+				o := with("kill-jobs") // so that the power button is used without a key
 				o.ShutdownTimeout = DefaultShutdownTimeout
 				story(t.Context(), &stoppable{process: w.newProcess()}, o)
 			})

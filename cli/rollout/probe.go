@@ -26,10 +26,10 @@ type access struct {
 
 func (a access) hasSSH() bool { return a.reach == filesync.Answers }
 
-// hasLostSSH reports whether a node refuses the connection, although it had an SSH server. A refusal shows that the route works.
-func (n *node) hasLostSSH() bool {
-	return n.access.reach == filesync.Refuses && n.api.Standing.Health.SSH
-}
+// lacksSSH reports whether the node runs without a working SSH server. Unlike silence, this shows that the route works.
+func (a access) lacksSSH() bool { return a.reach == filesync.Refuses || a.reach == filesync.Hangs }
+
+func (n *node) hasLostSSH() bool { return n.access.lacksSSH() && n.api.Standing.Health.SSH }
 
 // hasAdmitted reports whether a rollout has logged in to a node with the keys of this one.
 func hasAdmitted(c Cluster, d api.Deployment) bool {
@@ -42,7 +42,7 @@ func (r *rollout) probe(ctx context.Context, nodes []*node) {
 	for _, n := range nodes {
 		s := n.api.State
 		isKnown := n.access.state == s.State && n.access.reported.Equal(s.Reported)
-		if isKnown && n.access.reach != filesync.Refuses { // the server may have started since
+		if isKnown && !n.access.lacksSSH() { // the server may have started since
 			continue
 		}
 		n.access = access{state: s.State, reported: s.Reported}
@@ -80,7 +80,7 @@ type peers struct {
 	admits  map[string]bool
 }
 
-func (r *rollout) newPeers() *peers { return &peers{r.cluster, map[string]bool{}, map[string]bool{}} }
+func newPeers(c Cluster) *peers { return &peers{c, map[string]bool{}, map[string]bool{}} }
 
 // answer reports whether the SSH server of one of the peers answers.
 func (p *peers) answer(ctx context.Context, list []canary.GroupPeer) bool {
@@ -91,11 +91,11 @@ func (p *peers) answer(ctx context.Context, list []canary.GroupPeer) bool {
 }
 
 // showRightKeys reports whether the rollout has the right keys for a node: the node has admitted them before, or a peer admits them.
-func (p *peers) showRightKeys(ctx context.Context, n *node) bool {
-	if n.access.hasSSH() && hasAdmitted(p.cluster, n.api) {
+func (p *peers) showRightKeys(ctx context.Context, d api.Deployment, hasSSH bool) bool {
+	if hasSSH && hasAdmitted(p.cluster, d) {
 		return true
 	}
-	return anyPeer(n.api.Standing.Peers, p.admits, func(peer canary.GroupPeer) bool {
+	return anyPeer(d.Standing.Peers, p.admits, func(peer canary.GroupPeer) bool {
 		if !p.answer(ctx, []canary.GroupPeer{peer}) {
 			return false
 		}

@@ -73,6 +73,7 @@ func with(flags string) Options {
 	o := Options{Canaries: 1, Timeout: time.Minute, Force: has("force"), Kexec: has("kexec"), Overrule: has("overrule"), DryRun: has("dry-run")}
 	o.Settings = has("settings")
 	o.Promoted = has("promoted")
+	o.KillJobs = has("kill-jobs")
 	if has("check") {
 		o.Check = "gpu"
 	}
@@ -90,42 +91,42 @@ const (
 var stories = map[string]func(w *world){
 	"a lost card stops at the canary, also in a repeated command": func(w *world) {
 		w.build("card")
-		w.expect("*", with(""), "n1 reset", "failed .*interface ib0 is missing: the node has only eno1. pending pending; the canary n1 has failed")
+		w.expect("*", with(""), "n1 reboot", "failed .*interface ib0 is missing: the node has only eno1. pending pending; the canary n1 has failed")
 		w.expect("n1", with(""), "", "failed .*interface ib0 is missing.*")
-		w.expect("*", with("force"), "n1 reset", n1Fails)
+		w.expect("*", with("force"), "n1 reboot", n1Fails)
 		w.build("")
-		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
+		w.expect("*", with(""), "n1 reboot, n2 reboot, n3 reboot", "redeployed redeployed redeployed")
 	},
 	"a card that was missing before is a warning": func(w *world) {
 		w.build("card")
 		w.powerOn(w.hosts...)
 		w.build("card")
-		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed.* redeployed.* redeployed.*")
+		w.expect("*", with(""), "n1 reboot, n2 reboot, n3 reboot", "redeployed.* redeployed.* redeployed.*")
 		w.expectText("warning: interface ib0 is missing")
 	},
 	"a lockout, a failed command and a rejection by Slurm stop at the canary": func(w *world) {
 		w.build("login")
-		w.expect("*", with(""), "n1 reset", "failed .*root can no longer log in: permission denied.* pending pending; the canary n1 has failed")
-		w.expect("*", with("force"), "n1 reset", n1Fails)
+		w.expect("*", with(""), "n1 reboot", "failed .*root can no longer log in: permission denied.* pending pending; the canary n1 has failed")
+		w.expect("*", with("force"), "n1 button", n1Fails)
 		w.build("command")
-		w.expect("*", with(""), "n1 reset", "failed .*postscript: line 1: nonsense: exit 127.* pending pending; the canary n1 has failed")
+		w.expect("*", with(""), "n1 button", "failed .*postscript: line 1: nonsense: exit 127.* pending pending; the canary n1 has failed")
 		w.setFile("good for Slurm")
 		w.build("")
 		slurm := with("force")
 		slurm.Accepted = func(context.Context, string) error { return Rejection("Low RealMemory") }
-		w.expect("*", slurm, "n1 reset", "failed .Low RealMemory. pending pending; the canary n1 has failed")
+		w.expect("*", slurm, "n1 reboot", "failed .Low RealMemory. pending pending; the canary n1 has failed")
 		w.expect("n1", with(""), "", "failed .*Slurm has not accepted the node.*")
 		w.setFile("good with more memory")
-		w.expect("n1", with(""), "n1 reset", "redeployed") // Slurm does not reboot a rejected node
+		w.expect("n1", with(""), "n1 reboot", "redeployed") // Slurm does not reboot a rejected node
 		slurm.Accepted = func(context.Context, string) error { return nil }
-		w.expect("*", slurm, "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
+		w.expect("*", slurm, "n1 reboot, n2 reboot, n3 reboot", "redeployed redeployed redeployed")
 	},
 	"a power failure does not spread a failed version": func(w *world) {
 		w.advice = "luna osimage rollback compute"
 		w.build("sshd")
 		w.powerOn(w.hosts[2])
-		w.expect("n1", with(""), "n1 reset", "failed .*")
-		w.expect("n3", with(""), "n3 reset", "redeployed")
+		w.expect("n1", with(""), "n1 reboot", "failed .*")
+		w.expect("n3", with(""), "n3 button", "redeployed")
 		w.expectText("this is the last good version")
 		w.powerOn(w.hosts...)
 		if !w.hosts[1].isHealthy() || !w.hosts[2].isHealthy() {
@@ -138,7 +139,7 @@ var stories = map[string]func(w *world){
 		w.build("")
 		tooShort := with("")
 		tooShort.Timeout = 8 * time.Second
-		w.expect("n1", tooShort, "n1 reset", "failed .*")
+		w.expect("n1", tooShort, "n1 reboot", "failed .*")
 		time.Sleep(time.Minute)
 		w.expect("n1", with(""), "", "current")
 		w.expectText("counts as failed until this canary has restarted")
@@ -146,7 +147,7 @@ var stories = map[string]func(w *world){
 		w.powerOn(w.hosts[1])
 		w.apply(`{"nodes": {"n2": {"version": null}}}`)
 		w.expect("n2", with("overrule dry-run"), "", "current")
-		w.expect("n[1-2]", with(""), "n1 reset", "redeployed current")
+		w.expect("n[1-2]", with(""), "n1 reboot", "redeployed current")
 	},
 	"a refused connection is no missing route": func(w *world) {
 		w.expectCanaries("*", with("force"), "n1")
@@ -161,13 +162,14 @@ var stories = map[string]func(w *world){
 		w.powerOn(w.hosts...)
 		w.expect("n[2-3]", with(""), "", "failed .*can no longer log in.* failed .*; the current nodes n.2-3. have failed")
 		w.expectText("If it is at fault, roll it back")
-		w.expect("*", with("force"), "n1 reset", "failed .* pending pending; n1 failed, and the limit of failures is 0")
+		w.expect("*", with("force"), "", "busy busy busy")
+		w.expect("*", with("force kill-jobs"), "n1 button", "failed .* pending pending; n1 failed, and the limit of failures is 0")
 		w.expectText("If other nodes with this version have the same fault, run `" + w.advice)
 	},
 	"a reset by hand does not prove a kexec": func(w *world) {
 		w.build("kexec")
 		time.AfterFunc(15*time.Second, func() { w.reset(true, w.hosts[0]) })
-		w.expect("*", with("kexec"), "n1 kexec, n2 reset, n3 reset", "redeployed redeployed redeployed")
+		w.expect("*", with("kexec"), "n1 kexec, n2 reboot, n3 reboot", "redeployed redeployed redeployed")
 		w.expectText("returned through its firmware")
 	},
 	"--settings continues, and leaves nodes off": func(w *world) {
@@ -176,7 +178,7 @@ var stories = map[string]func(w *world){
 		w.expect("*", with(""), "", "skipped skipped skipped")
 		w.expectText("--settings restarts it")
 		w.interrupt("*", with("settings"), 10*time.Second)
-		w.expect("*", with("settings"), "n2 reset", "redeployed redeployed skipped")
+		w.expect("*", with("settings"), "n2 reboot", "redeployed redeployed skipped")
 		w.expect("*", with("settings"), "", "current current skipped")
 		w.setOptions("")
 		w.expect("*", with("settings dry-run"), "", "planned planned skipped")
@@ -193,7 +195,7 @@ var stories = map[string]func(w *world){
 	},
 	"a further node does not restart a failed canary": func(w *world) {
 		w.setFile("sshd")
-		w.expect("*", with("force"), "n1 reset", n1Fails)
+		w.expect("*", with("force"), "n1 reboot", n1Fails)
 		w.expectText("suspect the changed settings")
 		w.addSpare()
 		w.expect("n1", with(""), "", "failed .*")
@@ -204,19 +206,19 @@ var stories = map[string]func(w *world){
 		w.expectCanaries("*", with(""), "n1")
 		w.restore(backup)
 		w.expect("*", with(""), "", "missed missed missed")
-		w.expect("n1", with("settings"), "n1 reset", "redeployed")
+		w.expect("n1", with("settings"), "n1 reboot", "redeployed")
 		w.build("")
-		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
+		w.expect("*", with(""), "n1 reboot, n2 reboot, n3 reboot", "redeployed redeployed redeployed")
 	},
 	"a defective machine leads to no rollback": func(w *world) {
 		w.advice = "luna osimage rollback compute"
 		w.hosts[2].isDefective = true
 		w.build("")
-		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed redeployed failed .*the limit of failures is 0")
+		w.expect("*", with(""), "n1 reboot, n2 reboot, n3 reboot", "redeployed redeployed failed .*the limit of failures is 0")
 		w.expectText("^2 other nodes run this version, so suspect the machine.*maintenance=")
 		w.build("")
 		w.powerOn(w.hosts[:2]...)
-		w.expect("*", with(""), "n3 reset", "current current failed .*the limit of failures is 0")
+		w.expect("*", with(""), "n3 button", "current current failed .*the limit of failures is 0")
 		w.expectText("^2 other nodes run this version, so suspect the machine")
 		w.expectCanaries("n[1-2]", with("force"), "n1")
 	},
@@ -253,7 +255,7 @@ var stories = map[string]func(w *world){
 	"no option but overrule passes a failure": func(w *world) {
 		w.build("sshd")
 		w.expect("*", with("force kexec"), "n1 kexec", n1Fails) // n1 answers pings, so it gets no reset
-		w.expect("*", with("force kexec"), "n1 reset", n1Fails)
+		w.expect("*", with("force kexec"), "n1 button", n1Fails)
 		w.expect("n1", with(""), "", "failed .*SSH server.*; the current node n1 has failed")
 		w.setFile("good and unrelated")
 		for _, flags := range []string{"", "force", "no-canary", "dry-run"} {
@@ -261,8 +263,8 @@ var stories = map[string]func(w *world){
 		}
 		w.expect("n2", with("overrule dry-run"), "", "planned")
 		w.expect("n2", with(""), "", n1Stops)
-		w.expect("*", with("overrule"), "n2 reset", "skipped failed .* pending; the canary n2 has failed") // n1 has the older file
-		w.expect("n3", with("overrule no-canary"), "n3 reset", "failed .*")
+		w.expect("*", with("overrule"), "n2 reboot", "skipped failed .* pending; the canary n2 has failed") // n1 has the older file
+		w.expect("n3", with("overrule no-canary"), "n3 reboot", "failed .*")
 	},
 	"a command without canaries waits for a running canary": func(w *world) {
 		w.build("sshd")
@@ -271,13 +273,13 @@ var stories = map[string]func(w *world){
 		time.Sleep(10 * time.Second) // of the simulated clock
 		report, ok := w.newProcess().redeploy(w.t.Context(), "n2", with("no-canary"))
 		first.Wait()
-		if ok || !slices.Equal(w.restarts, []string{"n1 reset"}) {
+		if ok || !slices.Equal(w.restarts, []string{"n1 reboot"}) {
 			w.t.Errorf("restarts %v: %s", w.restarts, summary(report))
 		}
 	},
 	"a node whose SSH server starts late does not pass the canary of kexec": func(w *world) {
 		w.build("kexec")
-		w.expect("n1", with(""), "n1 reset", "redeployed")
+		w.expect("n1", with(""), "n1 reboot", "redeployed")
 		p := w.newProcess()
 		nodes, _ := p.Deployments(w.t.Context(), "n2", false, inventory.Aim{})
 		wish := canary.TurnWish{Node: "n2", System: nodes[0].Standing.System, Reported: nodes[0].State.Reported, Restart: true}
@@ -288,9 +290,9 @@ var stories = map[string]func(w *world){
 	},
 	"a failure survives a rollback and the deletion of the canary": func(w *world) {
 		w.build("init")
-		w.expect("*", with(""), "n1 reset", n1Fails)
+		w.expect("*", with(""), "n1 reboot", n1Fails)
 		w.withdraw(w.versions[1])
-		w.expect("*", with(""), "n1 reset", "redeployed current current")
+		w.expect("*", with(""), "n1 button", "redeployed current current")
 		w.withdraw("")
 		w.expect("n2", with(""), "", n1Stops)
 		w.remove("node", "n1")
@@ -298,14 +300,14 @@ var stories = map[string]func(w *world){
 	},
 	"a repair by hand proves nothing": func(w *world) {
 		w.build("sshd")
-		w.expect("*", with(""), "n1 reset", n1Fails)
+		w.expect("*", with(""), "n1 reboot", n1Fails)
 		w.hosts[0].faults = nil
 		w.expect("n1", with(""), "", "current")
-		w.expect("*", with(""), "n1 reset", n1Fails)
+		w.expect("*", with(""), "n1 reboot", n1Fails)
 	},
 	"only the same check clears a failed check": func(w *world) {
 		w.build("check")
-		w.expect("*", with("check"), "n1 reset", n1Fails)
+		w.expect("*", with("check"), "n1 reboot", n1Fails)
 		w.expect("n1", with(""), "", "failed .*another --check.*")
 		w.expect("*", with("force"), "", "pending pending pending; .* with the same --check.*")
 	},
@@ -314,7 +316,7 @@ var stories = map[string]func(w *world){
 		w.expect("*", with("force kexec"), "n1 kexec", "failed .*new problem: file /etc/site.* pending pending; the canary n1 has failed")
 		w.expect("*", with("force kexec"), "n1 kexec", n1Fails)
 		w.setFile("good")
-		w.expect("*", with(""), "n1 reset", "redeployed current current")
+		w.expect("*", with(""), "n1 reboot", "redeployed current current")
 	},
 	"an old problem of all nodes is no failure": func(w *world) {
 		w.setFile("template")
@@ -329,7 +331,7 @@ var stories = map[string]func(w *world){
 		w.build("sshd")
 		w.powerOn(w.hosts[0])
 		w.expect("n1", with(""), "", "failed .*")
-		w.expect("*", with("force"), "n2 reset", "pending failed .* pending; the canary n2 has failed")
+		w.expect("*", with("force"), "n2 reboot", "pending failed .* pending; the canary n2 has failed")
 	},
 	"a node with an old problem proves nothing for the others": func(w *world) {
 		w.setFile("template")
@@ -338,33 +340,33 @@ var stories = map[string]func(w *world){
 		if _, err := Run(w.t.Context(), w.newProcess(), "n1", with("force"), func(string) {}); err != nil {
 			w.t.Fatal(err)
 		}
-		w.expect("n[2-3]", with("force"), "n2 reset", "failed .* pending; the canary n2 has failed")
+		w.expect("n[2-3]", with("force"), "n2 reboot", "failed .* pending; the canary n2 has failed")
 	},
 	"no kexec after its failure on the canary": func(w *world) {
 		w.build("kexec")
 		w.hosts[1].noBMC = true
 		w.expect("n[1-2]", with("kexec"), "n1 kexec, n1 reset, n2 reboot", "redeployed redeployed")
-		w.expect("n3", with("kexec"), "n3 reset", "redeployed")
+		w.expect("n3", with("kexec"), "n3 reboot", "redeployed")
 	},
 	"a dead machine gives its place up after the time for a self-test": func(w *world) {
 		w.hosts[0].isDead = true
 		w.build("")
-		w.expect("*", with(""), "n1 reset", n1Fails)
+		w.expect("*", with(""), "n1 reboot, n1 reset", n1Fails)
 		w.expect("n2", with(""), "", n1Stops)
 		time.Sleep(state.SelfTestTime)
 		w.expectCanaries("n[2-3]", with(""), "n2")
 	},
 	"a machine that the version has killed keeps its place": func(w *world) {
 		w.build("sshd")
-		w.expect("*", with(""), "n1 reset", n1Fails)
+		w.expect("*", with(""), "n1 reboot", n1Fails)
 		w.hosts[0].isDead = true
-		w.expect("*", with("force"), "n1 reset", n1Fails)
+		w.expect("*", with("force"), "n1 button", n1Fails)
 		time.Sleep(time.Hour)
 		w.expect("n2", with(""), "", n1Stops)
 	},
 	"only one node of a failed batch tries again": func(w *world) {
 		w.build("script")
-		w.expect("n[1-2]", with("no-canary"), "n1 reset, n2 reset", "failed .* failed .*")
+		w.expect("n[1-2]", with("no-canary"), "n1 reboot, n2 reboot", "failed .* failed .*")
 		w.expect("*", with(""), "n1 reset", n1Fails)
 	},
 	"a restart without its record is no loop": func(w *world) {
@@ -386,20 +388,20 @@ var stories = map[string]func(w *world){
 		w.apply(`{"nodes": {"n2": {"kernopts": "a"}, "n3": {"kernopts": "b"}}}`)
 		w.expectCanaries("*", with("force"), "n1", "n2", "n3")
 		w.setFile("check")
-		w.expect("*", with("force check"), "n1 reset", n1Fails)
+		w.expect("*", with("force check"), "n1 reboot", n1Fails)
 		w.expect("n2", with("force"), "", n1Stops)
 		w.changeUnused()
 		w.expect("n2", with("force no-canary"), "", n1Stops)
 		w.expect("n1", with("force"), "", n1Stops)
-		w.expect("*", with("check"), "n1 reset", "failed .* skipped skipped; the canary n1 has failed")
+		w.expect("*", with("check"), "n1 reboot", "failed .* skipped skipped; the canary n1 has failed")
 		w.setFile("good again")
 		w.expectCanaries("*", with("force check"), "n1", "n2", "n3")
 	},
 	"a repetition names the rollback again": func(w *world) {
 		w.advice = "luna osimage rollback compute"
 		w.build("sshd")
-		for range 2 {
-			w.expect("*", with("force"), "n1 reset", n1Fails+"; "+w.advice+"; luna node redeploy n1")
+		for _, restart := range []string{"n1 reboot", "n1 button"} {
+			w.expect("*", with("force"), restart, n1Fails+"; "+w.advice+"; luna node redeploy n1")
 		}
 	},
 	"others wait less than a minute for a killed command, and avoid its kexec": func(w *world) {
@@ -417,7 +419,7 @@ var stories = map[string]func(w *world){
 			w.t.Errorf("the wait took %v", waited)
 		}
 		time.Sleep(time.Hour)
-		w.expect("*", with("kexec"), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
+		w.expect("*", with("kexec"), "n1 reset, n2 reboot, n3 reboot", "redeployed redeployed redeployed")
 	},
 	"a repetition resets the canary after the failed kexec of a killed command": func(w *world) {
 		w.build("kexec")
@@ -428,13 +430,13 @@ var stories = map[string]func(w *world){
 			cancel()
 		})
 		p.redeploy(ctx, "*", with("kexec"))
-		w.expect("*", with("kexec"), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
+		w.expect("*", with("kexec"), "n1 reset, n2 reboot, n3 reboot", "redeployed redeployed redeployed")
 	},
 	"a node that is already booting is no canary": func(w *world) {
 		w.build("sshd")
 		w.locked(func() { w.boot(w.hosts[0], "crash") })
 		time.Sleep(10 * time.Second)
-		w.expect("*", with(""), "n2 reset", "pending failed .* pending; the canary n2 has failed")
+		w.expect("*", with(""), "n2 reboot", "pending failed .* pending; the canary n2 has failed")
 	},
 	"a guard forbids restarts": func(w *world) {
 		o := with("force kexec")

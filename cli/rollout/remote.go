@@ -27,7 +27,7 @@ type Remote struct {
 	Head *api.Client
 	// Patient is a client for the requests that take long: BMCs and downloads.
 	Patient *api.Client
-	// Login returns the SSH keys. A rollout through BMCs needs none, but then cannot notice that a change locks root out.
+	// Login returns the SSH keys. Without them, each node with an SSH server counts as busy.
 	Login func() (*filesync.Login, error)
 	Port  int
 	// Warn receives problems that do not change the result of a node. Calls are concurrent.
@@ -127,15 +127,20 @@ func (r *Remote) LogIn(ctx context.Context, d api.Deployment) (filesync.Survey, 
 		return filesync.Survey{}, err
 	}
 	survey, err := login.Try(ctx, setupOf(d), r.Port)
-	if errors.Is(err, filesync.ErrKeysRefused) { // its advice is for a sync
-		return survey, errors.New("the node refuses your SSH keys. Check PermitRootLogin of its sshd, and the keys of root")
-	}
 	if survey.IsFinal() && !r.Head.DryRun {
 		ctx, cancel := context.WithTimeout(ctx, recordTimeout)
 		defer cancel()
 		_ = r.Head.RecordSurveys(ctx, []filesync.Survey{survey}) // the next login tries again
 	}
-	return survey, err
+	return survey, reword(err)
+}
+
+// reword replaces the error of a refused login, whose advice is for a sync.
+func reword(err error) error {
+	if errors.Is(err, filesync.ErrKeysRefused) {
+		return errors.New("the node refuses your SSH keys. Check PermitRootLogin of its sshd, and the keys of root")
+	}
+	return err
 }
 
 // Keys implements Cluster.
@@ -154,7 +159,7 @@ func setupOf(d api.Deployment) filesync.NodeSetup {
 }
 
 // on calls do with a login on the node.
-func (r *Remote) on(ctx context.Context, d api.Deployment, do func(*filesync.Session) error) error {
+func (r *Remote) on(ctx context.Context, d api.Deployment, onlyIdle bool, do func(*filesync.Session) error) error {
 	defer r.slot()()
 	login, err := r.Login()
 	if err != nil {
@@ -162,25 +167,35 @@ func (r *Remote) on(ctx context.Context, d api.Deployment, do func(*filesync.Ses
 	}
 	s, err := login.Open(ctx, setupOf(d), r.Port)
 	if err != nil {
-		return err
+		return reword(err)
 	}
 	defer s.Close()
+	if onlyIdle {
+		if err := s.Idle(); err != nil {
+			return err
+		}
+	}
 	return do(s)
 }
 
 // Check implements Cluster.
 func (r *Remote) Check(ctx context.Context, d api.Deployment, command string) error {
-	return r.on(ctx, d, func(s *filesync.Session) error { return s.Run(command) })
+	return r.on(ctx, d, false, func(s *filesync.Session) error { return s.Run(command) })
+}
+
+// Idle implements Cluster.
+func (r *Remote) Idle(ctx context.Context, d api.Deployment) error {
+	return r.on(ctx, d, false, (*filesync.Session).Idle)
 }
 
 // Reboot implements Cluster.
-func (r *Remote) Reboot(ctx context.Context, d api.Deployment) error {
-	return r.on(ctx, d, func(s *filesync.Session) error { return r.record(ctx, d, "", s.Reboot()) })
+func (r *Remote) Reboot(ctx context.Context, d api.Deployment, onlyIdle bool) error {
+	return r.on(ctx, d, onlyIdle, func(s *filesync.Session) error { return r.record(ctx, d, "", s.Reboot()) })
 }
 
 // Kexec implements Cluster.
-func (r *Remote) Kexec(ctx context.Context, d api.Deployment) error {
-	return r.on(ctx, d, func(s *filesync.Session) error {
+func (r *Remote) Kexec(ctx context.Context, d api.Deployment, onlyIdle bool) error {
+	return r.on(ctx, d, onlyIdle, func(s *filesync.Session) error {
 		card, err := s.Card(d.MAC)
 		if err != nil {
 			return err
@@ -200,7 +215,7 @@ func (r *Remote) Kexec(ctx context.Context, d api.Deployment) error {
 		if err != nil {
 			return err
 		}
-		return r.record(ctx, d, k.Version, s.Kexec(k.Args, kernel, k.Token, initrd))
+		return r.record(ctx, d, k.Version, s.Kexec(k.Args, kernel, k.Token, initrd, onlyIdle))
 	})
 }
 

@@ -8,6 +8,7 @@ const (
 	Redeployed = "redeployed" // the node has returned
 	Skipped    = "skipped"    // the node does not run, takes no installation, or lacks only settings
 	Planned    = "planned"    // a dry run would restart the node
+	Busy       = "busy"       // the node runs jobs, or may do so
 	Missed     = "missed"     // the node could not be restarted
 	Failed     = "failed"     // the node has not returned, or is current and has failed its test
 	Restarted  = "restarted"  // the rollout ended before the node could return

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/clustervision/luna/api"
@@ -15,6 +16,7 @@ import (
 var (
 	errOff   = &failure{kind: declined, reason: "the node is off"}
 	errNoBMC = errors.New("the node has no BMC")
+	errNoSSH = errors.New("the SSH server does not answer")
 )
 
 // redeploy returns nil if the node has returned.
@@ -26,16 +28,16 @@ func (t *turn) redeploy(ctx context.Context) error {
 	if !t.granted.Kexec {
 		return t.firmware(ctx, before)
 	}
-	if err := t.mayRestart(ctx); err != nil {
+	if err := t.askGuard(ctx); err != nil {
 		return err
 	}
-	noKexec := t.cluster.Kexec(ctx, t.node)
+	noKexec := t.cluster.Kexec(ctx, t.node, t.sparesJobs())
 	if noKexec == nil {
 		t.Method = ByKexec
 		t.record.Kexec = true
 		return t.afterKexec(ctx, t.await(ctx, before))
 	}
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || isBusy(noKexec) {
 		return noKexec
 	}
 	if errors.Is(noKexec, filesync.ErrOtherMachine) {
@@ -47,17 +49,6 @@ func (t *turn) redeploy(ctx context.Context) error {
 		t.record.NoKexec = noKexec.Error()
 	}
 	return err
-}
-
-// mayRestart comes directly before each restart.
-func (t *turn) mayRestart(ctx context.Context) error {
-	if err := ctx.Err(); err != nil || t.Guard == nil {
-		return err
-	}
-	if err := t.Guard(ctx, t.Node); err != nil {
-		return &failure{kind: declined, reason: err.Error()}
-	}
-	return nil
 }
 
 // follow waits for a boot that has begun before the turn.
@@ -125,85 +116,85 @@ func (t *turn) secondBoot(ctx context.Context, failed error) error {
 		return failed
 	}
 	t.node.LocalBoot = now.LocalBoot
-	if answers && t.wantsClean(now) {
+	t.node.State = now.State
+	if answers {
 		t.note("restart through the firmware: %v", failed)
-		t.node.State = now.State
-		err := t.shutDown(ctx, now.State.Reported)
-		if kind := failureOf(err).kind; kind == unreachable || kind == declined {
-			return fmt.Errorf("%w; %s", failed, err.Error())
-		}
-		return err
+		err = t.firmware(ctx, now.State.Reported)
+	} else {
+		t.note("reset through the BMC: %v", failed)
+		err = t.reset(ctx, now.State.Reported)
 	}
-	t.note("reset through the BMC: %v", failed)
-	isSent, err := t.power(ctx, t.Method != "")
-	switch {
-	case errors.Is(err, errOff):
-		return err
-	case !isSent:
-		return fmt.Errorf("%w; BMC: %s", failed, err.Error())
-	case err != nil:
-		t.note("the node may have restarted: BMC: %v", err)
+	isRefused := slices.Contains([]failureKind{unreachable, declined, occupied}, failureOf(err).kind)
+	if isRefused && !errors.Is(err, errOff) {
+		return fmt.Errorf("%w; %s", failed, err.Error())
 	}
-	return t.await(ctx, now.State.Reported)
+	return err
 }
 
-// firmware restarts the node through its firmware, and waits for the node.
+// firmware restarts the node through its firmware, and waits for the node. A running system shuts down first. SSH is the first
+// choice for that, because systems can ignore the power button.
 func (t *turn) firmware(ctx context.Context, before time.Time) error {
-	if t.shutsDown(t.node, t.before) {
-		return t.shutDown(ctx, before)
-	}
-	return t.reset(ctx, before)
-}
-
-// reset is firmware without a shutdown, unless only SSH reaches the node.
-func (t *turn) reset(ctx context.Context, before time.Time) error {
-	noBMC := errNoBMC
-	if t.node.BMC {
-		_, err := t.power(ctx, false)
-		if err == nil {
-			return t.await(ctx, before)
-		}
-		if failureOf(err).kind == declined || ctx.Err() != nil {
+	reach := t.cluster.Reach(ctx, t.node)
+	noSSH := errNoSSH
+	if reach == filesync.Answers {
+		if err := t.askGuard(ctx); err != nil {
 			return err
 		}
-		noBMC = fmt.Errorf("BMC: %w", err)
-	}
-	noSSH := t.mayRestart(ctx)
-	if noSSH != nil && t.Method == "" {
-		return noSSH
-	}
-	if noSSH == nil {
-		noSSH = t.cluster.Reboot(ctx, t.node)
+		noSSH = t.cluster.Reboot(ctx, t.node, t.sparesJobs())
 	}
 	if noSSH == nil {
 		t.Method = ByReboot
-		if t.node.BMC {
-			t.note("restarted over SSH: %v", noBMC)
-		}
-		return t.await(ctx, before)
+		return t.afterReboot(ctx, before)
 	}
-	neither := &failure{kind: unreachable, reason: fmt.Sprintf("%v; SSH: %v", noBMC, noSSH)}
-	if t.Method == "" {
-		return neither
+	if isBusy(noSSH) {
+		return noSSH
 	}
-	t.note("the node may have restarted: %v", neither)
+	power, noBMC := t.powerState(ctx)
+	hasNothingToStop := power == "off" || !hasSystem(t.node.State, reach)
+	if noBMC == nil && hasNothingToStop {
+		return t.reset(ctx, before)
+	}
+	if err := t.mayUseBMC(ctx); err != nil {
+		return err
+	}
+	if noBMC != nil {
+		return &failure{kind: unreachable, reason: fmt.Sprintf("SSH: %v; BMC: %v", noSSH, noBMC)}
+	}
+	t.Method = ByBMC
+	return t.pressButton(ctx, before)
+}
+
+// reset restarts a machine without a shutdown, and waits for the node.
+func (t *turn) reset(ctx context.Context, before time.Time) error {
+	isSent, err := t.power(ctx)
+	switch {
+	case failureOf(err).kind == unreachable:
+		return fmt.Errorf("BMC: %w", err)
+	case !isSent:
+		return err
+	case err != nil:
+		t.note("the node may have restarted: BMC: %v", err)
+	}
 	return t.await(ctx, before)
 }
 
-// power resets the machine. A machine that is off stays off, unless it has to run. isSent reports that the BMC may have got
+// power resets the machine. A machine that is off stays off, unless the turn has stopped it. isSent reports that the BMC may have got
 // the order: an error does not prove that the machine still runs.
-func (t *turn) power(ctx context.Context, mustRun bool) (isSent bool, _ error) {
+func (t *turn) power(ctx context.Context) (isSent bool, _ error) {
 	state, err := t.powerState(ctx)
 	do := "reset"
 	switch {
 	case err != nil:
-		return false, err
-	case state == "off" && !mustRun && !t.Force:
-		return false, errOff
-	case state == "off":
+		err = &failure{kind: unreachable, reason: err.Error()}
+	case state != "off":
+		err = t.mayUseBMC(ctx)
+	case t.Method == "" && !t.Force:
+		err = errOff
+	default:
 		do = "on"
+		err = t.askGuard(ctx)
 	}
-	if err := t.mayRestart(ctx); err != nil {
+	if err != nil {
 		return false, err
 	}
 	t.Method = ByBMC

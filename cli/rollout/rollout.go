@@ -35,23 +35,23 @@ const (
 
 // Options control a rollout.
 type Options struct {
-	Canaries    int           // for each version
-	Batch       int           // 0: all nodes at once
-	MaxFailures int           // failed nodes after which the rollout continues. A failed change always stops it
-	Timeout     time.Duration // for each boot of a node; 0: no timeout
-	Kexec       bool
-	Force       bool   // also restart nodes that are current, are off, have never booted, or boot from their disk
-	Settings    bool   // also restart nodes whose settings differ in more than files and accounts, or are unknown
-	Check       string // command that must succeed on a current node, and on a node before the node has returned
-	Overrule    bool   // forget the failures of the nodes and of their target systems first
-	Promoted    bool   // try no draft
-	Version     string // the draft to try, or the beginning of its ID
-	DryRun      bool
-	// Clean says whether running systems shut down before a restart. With nil, those do that keep data on their disks.
-	Clean           *bool
+	Canaries        int           // for each version
+	Batch           int           // 0: all nodes at once
+	Grows           bool          // Batch is only the size of the first batch: see grow
+	MaxFailures     int           // failed nodes after which the rollout continues. A failed change always stops it
+	Timeout         time.Duration // for each boot of a node; 0: no timeout
+	Kexec           bool
+	Force           bool   // also restart nodes that are current, are off, have never booted, or boot from their disk
+	Settings        bool   // also restart nodes whose settings differ in more than files and accounts, or are unknown
+	Check           string // command that must succeed on a current node, and on a node before the node has returned
+	Overrule        bool   // forget the failures of the nodes and of their target systems first
+	Promoted        bool   // try no draft
+	Version         string // the draft to try, or the beginning of its ID
+	DryRun          bool
+	KillJobs        bool          // restart nodes without looking for jobs
 	ShutdownTimeout time.Duration // before the reset of a system that has not shut down
-	// Guard can forbid a restart. The rollout calls Guard directly before each restart, for several nodes at the same time. With a
-	// Guard, a node gets no second boot after the end of its installation.
+	// Guard can forbid a restart. The rollout calls Guard directly before each restart, for several nodes at the same time. A Guard
+	// replaces the search for jobs, and a node then gets no second boot after the end of its installation.
 	Guard func(ctx context.Context, node string) error
 	// Accepted asks the workload manager about a node that has passed all other tests. The rollout repeats the question until the
 	// timeout, unless the error is a [Rejection]. Calls are concurrent, and can name any node.
@@ -79,8 +79,11 @@ type Cluster interface {
 	// Shutdown presses the power button, and waits up to limit until the machine is off. Without an error, the state is "on" if the
 	// head has switched the machine on again.
 	Shutdown(ctx context.Context, node string, limit time.Duration) (state string, _ error)
-	Kexec(ctx context.Context, d api.Deployment) error
-	Reboot(ctx context.Context, d api.Deployment) error
+	// Idle logs in, and returns a [filesync.BusyError] if the node may run jobs.
+	Idle(ctx context.Context, d api.Deployment) error
+	// Kexec and Reboot begin a shutdown. With onlyIdle, they make the test of Idle in the same login, directly before the shutdown.
+	Kexec(ctx context.Context, d api.Deployment, onlyIdle bool) error
+	Reboot(ctx context.Context, d api.Deployment, onlyIdle bool) error
 	// Reach connects to the SSH server of the node.
 	Reach(ctx context.Context, d api.Deployment) filesync.Reach
 	// LogIn logs in as root, and compares the interfaces of the node with the configured ones.
@@ -245,9 +248,28 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 	}
 	if batch != nil {
 		err = r.run(ctx, batch)
+		r.handOver(ctx, batch, open)
+		r.resize(batch)
 	}
 	r.readFailures(ctx, only(batch, func(n *node) bool { return n.State == Failed && n.action != test }))
 	return r.review(batch), err
+}
+
+// resize sets the size of the next batch after a round.
+func (r *rollout) resize(round []*node) {
+	hasFailure := slices.ContainsFunc(round, func(n *node) bool { return n.State == Failed })
+	if !hasFailure {
+		r.Batch = r.grow(r.Batch, len(only(round, func(n *node) bool { return n.State == Redeployed && !n.Canary })))
+	}
+}
+
+// grow returns the size of the batch after one without a failure. A full batch doubles it. Busy and skipped nodes add nothing, so a
+// batch never risks many more nodes than have returned.
+func (o Options) grow(size, returned int) int {
+	if !o.Grows {
+		return size
+	}
+	return size + min(returned, size)
 }
 
 // read describes nodes, and waits for a head if necessary.

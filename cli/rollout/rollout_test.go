@@ -159,13 +159,24 @@ func (s *site) login(d api.Deployment, method string) error {
 	})
 }
 
-func (s *site) Kexec(_ context.Context, d api.Deployment) error  { return s.login(d, ByKexec) }
-func (s *site) Reboot(_ context.Context, d api.Deployment) error { return s.login(d, ByReboot) }
+func (s *site) Kexec(_ context.Context, d api.Deployment, _ bool) error  { return s.login(d, ByKexec) }
+func (s *site) Reboot(_ context.Context, d api.Deployment, _ bool) error { return s.login(d, ByReboot) }
+
+func (s *site) Shutdown(ctx context.Context, node string, _ time.Duration) (string, error) {
+	return s.Power(ctx, node, "button")
+}
+
+func (s *site) Idle(ctx context.Context, d api.Deployment) error {
+	_, err := s.LogIn(ctx, d)
+	return err
+}
 
 func (s *site) Reach(_ context.Context, d api.Deployment) (reach filesync.Reach) {
 	_ = s.on(d.State.Name, func(m *machine) error {
 		if m.hasSSH() {
 			reach = filesync.Answers
+		} else if m.state().Up && !m.off {
+			reach = filesync.Refuses
 		}
 		return nil
 	})
@@ -224,30 +235,35 @@ func fault(kind string) func(*site, *Options) {
 }
 
 var scenarios = []scenario{
-	{"canary, then batches", func(*site, *Options) {}, "0 n1 reset, 1 n2 reset, 1 n3 reset, 2 n4 reset", allDone},
-	{"all at once", func(_ *site, o *Options) { o.Canaries, o.Batch = 0, 0 }, "0 n1 reset, 0 n2 reset, 0 n3 reset, 0 n4 reset", allDone},
+	{"canary, then batches", func(*site, *Options) {}, "0 n1 reboot, 1 n2 reboot, 1 n3 reboot, 2 n4 reboot", allDone},
+	{"all at once", func(_ *site, o *Options) { o.Canaries, o.Batch = 0, 0 }, "0 n1 reboot, 0 n2 reboot, 0 n3 reboot, 0 n4 reboot", allDone},
 	{"dry run", func(_ *site, o *Options) { o.DryRun = true }, "", "planned planned planned planned"},
-	{"broken kernel", fault("kernel"), "0 n1 reset", "failed (stalled at boot.request: no report for 5 min)" + atCanary},
-	{"broken script", fault("script"), "0 n1 reset", "failed (failed at install.postscript: exit status 6)" + atCanary},
-	{"broken init", fault("init"), "0 n1 reset", "failed (not back within 15m0s: installed, but the system answers neither pings nor SSH)" + atCanary},
-	{"only pings", fault("sshd"), "0 n1 reset", "failed (not back within 15m0s: installed, but the SSH server does not answer)" + atCanary},
-	{"failed check", func(s *site, o *Options) { s.faults["new"], o.Check = "check", "gpu" }, "0 n1 reset", "failed (not back within 15m0s: the check has failed: no GPU)" + atCanary},
-	{"the installer repeats a step", fault("network"), "0 n1 reset, 1 n2 reset, 1 n3 reset, 2 n4 reset", allDone},
-	{"firewalls", func(s *site, _ *Options) { s.machines[0].noPings, s.machines[1].noSSH = true, true }, "0 n1 reset, 1 n3 reset, 1 n4 reset, 2 n2 reset", allDone},
+	{"broken kernel", fault("kernel"), "0 n1 reboot", "failed (stalled at boot.request: no report for 5 min)" + atCanary},
+	{"broken script", fault("script"), "0 n1 reboot", "failed (failed at install.postscript: exit status 6)" + atCanary},
+	{"broken init", fault("init"), "0 n1 reboot", "failed (not back within 15m0s: installed, but the system answers neither pings nor SSH)" + atCanary},
+	{"only pings", fault("sshd"), "0 n1 reboot", "failed (not back within 15m0s: installed, but the SSH server does not answer)" + atCanary},
+	{"failed check", func(s *site, o *Options) { s.faults["new"], o.Check = "check", "gpu" }, "0 n1 reboot", "failed (not back within 15m0s: the check has failed: no GPU)" + atCanary},
+	{"the installer repeats a step", fault("network"), "0 n1 reboot, 1 n2 reboot, 1 n3 reboot, 2 n4 reboot", allDone},
+	{"firewalls", func(s *site, o *Options) {
+		o.KillJobs, s.machines[0].noPings, s.machines[1].noSSH = true, true, true
+	}, "0 n1 reboot, 1 n3 reboot, 1 n4 reboot, 2 n2 button", allDone},
 	{"kexec with fallbacks", func(s *site, o *Options) {
 		o.Kexec, o.Batch, s.machines[1].hangsAfterKexec, s.machines[2].noLogin = true, 0, true, true
-	}, "0 n1 kexec, 1 n2 kexec, 1 n3 reset, 1 n4 kexec, 6 n2 reset", allDone},
-	{"a missed canary proves nothing", func(s *site, _ *Options) {
+		o.KillJobs = true
+	}, "0 n1 kexec, 1 n2 kexec, 1 n3 button, 1 n4 kexec, 6 n2 reset", allDone},
+	{"a missed canary proves nothing", func(s *site, o *Options) {
+		o.KillJobs = true
 		s.machines[0].BMC, s.machines[0].noLogin, s.machines[1].BMC = false, true, false
-	}, "0 n2 reboot, 1 n3 reset, 1 n4 reset", "missed redeployed redeployed redeployed"},
+	}, "0 n2 reboot, 1 n3 reboot, 1 n4 reboot", "missed redeployed redeployed redeployed"},
 	{"no rollback of a version that was not loaded", func(s *site, _ *Options) {
 		s.machines[0].noNetboot = true
-	}, "0 n1 reset", "failed (not back within 15m0s: no head has seen a new boot) pending pending pending; the canary n1 has failed"},
+	}, "0 n1 reboot, 5 n1 reset", "failed (not back within 15m0s: no head has seen a new boot) pending pending pending; the canary n1 has failed"},
 	{"a boot that has not begun, without a BMC", func(s *site, o *Options) {
 		m := s.machines[0]
 		o.Batch, m.BMC, m.State.State, m.State.Stage = 0, false, state.Booting, ""
-	}, "0 n2 reset, 1 n3 reset, 1 n4 reset, 17 n1 reboot", allDone},
-	{"many missed canaries", func(s *site, _ *Options) {
+	}, "0 n2 reboot, 1 n3 reboot, 1 n4 reboot, 17 n1 reboot", allDone},
+	{"many missed canaries", func(s *site, o *Options) {
+		o.KillJobs = true
 		s.machines = newSite(maxMissed + 1).machines
 		for _, m := range s.machines {
 			m.BMC, m.noLogin = false, true
@@ -255,15 +271,15 @@ var scenarios = []scenario{
 	}, "", strings.Repeat("missed ", maxMissed) + "pending; the canaries n[1-10] could not be restarted"},
 	{"limit of failures", func(s *site, o *Options) {
 		o.Batch, o.MaxFailures, o.Timeout, s.machines[1].dead, s.machines[2].dead = 1, 1, 2*time.Minute, true, true
-	}, "0 n1 reset, 1 n2 reset, 3 n3 reset", "redeployed" + strings.Repeat(" failed (not back within 2m0s: the last stage is boot.request)", 2) +
+	}, "0 n1 reboot, 1 n2 reboot, 3 n3 reboot", "redeployed" + strings.Repeat(" failed (not back within 2m0s: the last stage is boot.request)", 2) +
 		" pending; n[2-3] failed, and the limit of failures is 1"}, // the version runs on n1
 	{"a canary for each version", func(s *site, _ *Options) {
 		s.machines[2].Target, s.machines[3].Target = "gpu", "gpu"
-	}, "0 n1 reset, 0 n3 reset, 1 n2 reset, 1 n4 reset", allDone},
+	}, "0 n1 reboot, 0 n3 reboot, 1 n2 reboot, 1 n4 reboot", allDone},
 	{"a pack during the rollout", func(s *site, o *Options) {
 		o.Batch, s.faults["newer"] = 0, "script"
 		time.AfterFunc(10*time.Second, func() { s.want("newer") })
-	}, "0 n1 reset, 1 n1 reset", "failed (failed at install.postscript: exit status 6)" + atCanary},
+	}, "0 n1 reboot, 1 n1 reboot", "failed (failed at install.postscript: exit status 6)" + atCanary},
 	{"nodes that are left alone", func(s *site, _ *Options) {
 		s.machines[0].off, s.machines[1].LocalBoot, s.machines[2].Service, s.machines[3].State.Version = true, true, true, "new"
 	}, "", "skipped skipped skipped current"},
@@ -279,18 +295,18 @@ var scenarios = []scenario{
 		m.Reinstall = true
 		m.State.State = state.Booted
 		m.State.Up = false
-	}, "0 n1 reset", "redeployed current current current"},
+	}, "0 n1 reboot", "redeployed current current current"},
 	{"no kexec after a canary could not begin it", func(s *site, o *Options) {
 		o.Kexec = true
 		s.machines[0].noKexecTools = true
-	}, "0 n1 reset, 1 n2 reset, 1 n3 reset, 2 n4 reset", allDone},
+	}, "0 n1 reboot, 1 n2 reboot, 1 n3 reboot, 2 n4 reboot", allDone},
 	{"no kexec after canaries of two old versions could not begin it", func(s *site, o *Options) {
-		o.Kexec = true
+		o.Kexec, o.KillJobs = true, true
 		for i, m := range s.machines {
 			m.noLogin = true
 			m.State.Version = fmt.Sprint("old", i%2)
 		}
-	}, "0 n1 reset, 1 n2 reset, 2 n3 reset, 2 n4 reset", allDone},
+	}, "0 n1 button, 1 n2 button, 2 n3 button, 2 n4 button", allDone},
 	{"force", func(s *site, o *Options) {
 		o.Force, o.Kexec, o.Canaries, o.Batch = true, true, 0, 0
 		s.machines[0].off, s.machines[1].LocalBoot, s.machines[2].Refusal, s.machines[3].State.Version = true, true, "no version", "new"
@@ -298,15 +314,15 @@ var scenarios = []scenario{
 	{"force without a new version needs no rollback", func(s *site, o *Options) {
 		s.want("old")
 		o.Force, o.Timeout, s.machines[0].dead = true, time.Minute, true
-	}, "0 n1 reset", "failed (not back within 1m0s: the last stage is boot.request) pending pending pending; the canary n1 has failed"},
+	}, "0 n1 reboot", "failed (not back within 1m0s: the last stage is boot.request) pending pending pending; the canary n1 has failed"},
 	{"force with a new version", func(s *site, o *Options) {
 		o.Force, s.faults["new"] = true, "script"
-	}, "0 n1 reset", "failed (failed at install.postscript: exit status 6)" + atCanary},
+	}, "0 n1 reboot", "failed (failed at install.postscript: exit status 6)" + atCanary},
 	{"a current node passes the check late", func(s *site, o *Options) {
 		m := s.machines[1]
 		o.Check, m.State.Version, m.fault = "gpu", "new", "check"
 		time.AfterFunc(time.Minute, func() { _ = s.on("n2", func(m *machine) error { m.fault = ""; return nil }) })
-	}, "1 n1 reset, 2 n3 reset, 2 n4 reset", "redeployed current redeployed redeployed"},
+	}, "1 n1 reboot, 2 n3 reboot, 2 n4 reboot", "redeployed current redeployed redeployed"},
 	{"a current node without pings fails the check", func(s *site, o *Options) {
 		m := s.machines[1]
 		o.Check, m.State.Version, m.State.State, m.State.Up, m.fault = "gpu", "new", state.Booted, false, "check"
@@ -322,20 +338,20 @@ var scenarios = []scenario{
 			m.noSSH = true
 		}
 		s.machines[0].State.Version = "new"
-	}, "0 n2 reset, 1 n3 reset, 1 n4 reset", "current redeployed redeployed redeployed"},
+	}, "0 n2 button, 1 n3 button, 1 n4 button", "current redeployed redeployed redeployed"},
 	{"a node installs an old version", func(s *site, o *Options) {
 		o.Batch, s.machines[3].booted, s.machines[3].version = 0, time.Now(), "old"
-	}, "0 n1 reset, 1 n2 reset, 1 n3 reset, 1 n4 reset", allDone},
+	}, "0 n1 reboot, 1 n2 reboot, 1 n3 reboot, 1 n4 reboot", allDone},
 	{"an outage makes no node late", func(s *site, o *Options) {
 		o.Timeout, o.Batch, s.outage = time.Minute, 0, [2]time.Duration{10 * time.Second, 70 * time.Second}
 		s.machines = s.machines[:1]
-	}, "0 n1 reset", "redeployed"},
+	}, "0 n1 reboot", "redeployed"},
 	{"no head", func(s *site, o *Options) {
 		o.Kexec, s.outage = true, [2]time.Duration{10 * time.Second, time.Hour}
 	}, "0 n1 kexec", "restarted pending pending pending; no head"},
 }
 
-var defaults = Options{Canaries: 1, Batch: 2, Timeout: DefaultTimeout}
+var defaults = Options{Canaries: 1, Batch: 2, Timeout: DefaultTimeout, ShutdownTimeout: DefaultShutdownTimeout}
 
 // check runs a rollout, and compares all restarts so far and the report.
 func (s *site) check(ctx context.Context, t *testing.T, o Options, restarts, want string) {
@@ -380,8 +396,8 @@ func TestRepetitionAfterInterruption(t *testing.T) {
 		s := newSite(4)
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
 		defer cancel()
-		s.check(ctx, t, defaults, "0 n1 reset, 1 n2 reset, 1 n3 reset", "redeployed restarted restarted pending; interrupted")
-		s.check(t.Context(), t, defaults, "0 n1 reset, 1 n2 reset, 1 n3 reset, 2 n4 reset", "current redeployed redeployed redeployed") // takes the open turns over
+		s.check(ctx, t, defaults, "0 n1 reboot, 1 n2 reboot, 1 n3 reboot", "redeployed restarted restarted pending; interrupted")
+		s.check(t.Context(), t, defaults, "0 n1 reboot, 1 n2 reboot, 1 n3 reboot, 2 n4 reboot", "current redeployed redeployed redeployed") // takes the open turns over
 	})
 }
 
@@ -417,11 +433,11 @@ func TestRepetitionPassesNoFailedCanary(t *testing.T) {
 				t.Fatalf("%s (%v)", summary(r), err)
 			}
 			for range 2 {
-				s.check(t.Context(), t, o, "0 n2 reset",
+				s.check(t.Context(), t, o, "0 n2 reboot",
 					"pending failed (not restarted, because it has its target version: "+tt.reason+") pending; the current node n2 has failed"+advice)
 			}
 			if o.Force = true; tt.check != "" {
-				s.check(t.Context(), t, o, "0 n2 reset, 15 n2 reset", "pending failed (not back within 15m0s: "+tt.reason+") pending; the canary n2 has failed"+advice)
+				s.check(t.Context(), t, o, "0 n2 reboot, 15 n2 reboot", "pending failed (not back within 15m0s: "+tt.reason+") pending; the canary n2 has failed"+advice)
 			}
 		})
 	}

@@ -37,8 +37,8 @@ const all = "n[1-7]"
 func pick[T any](s *sequence, choices ...T) T { return choices[s.choices.IntN(len(choices))] }
 
 // TestSequences checks that a rollout takes a broken change only to its canaries, that no boot takes a failed version further, that a
-// good change reaches all nodes, that the exit status 0 means healthy nodes, and that a current node has all its settings. The name
-// of a subtest is its seed.
+// good change reaches all nodes, that the exit status 0 means healthy nodes, and that a current node has all its settings. No restart
+// may kill a job. The name of a subtest is its seed.
 func TestSequences(t *testing.T) { playSequences(t, false) }
 
 // TestStagedSequences also checks that no ordinary node boots a version that is not promoted for its group, that only a healthy canary
@@ -57,7 +57,7 @@ func playSequences(t *testing.T, isStaged bool) {
 func playSequence(t *testing.T, seed uint64, isStaged bool) {
 	s := &sequence{choices: rand.New(rand.NewPCG(seed, 1)), files: []string{"good"}, options: []string{""}, last: func() {}}
 	s.world = newWorld(t, seed, 7, pick(s, 0, 0, 3))
-	s.usual = Options{Canaries: pick(s, 1, 1, 2), Check: pick(s, "", "", "gpu"), Timeout: time.Minute}
+	s.usual = Options{Canaries: pick(s, 1, 1, 2), Check: pick(s, "", "", "gpu"), Timeout: time.Minute, ShutdownTimeout: 20 * time.Second}
 	s.locked(func() {
 		s.isLossy = pick(s, false, true)
 		pick(s, s.hosts...).noPings = true
@@ -72,7 +72,7 @@ func playSequence(t *testing.T, seed uint64, isStaged bool) {
 	steps := []func(){
 		s.buildVersion, s.buildVersion, s.changeFile, s.changeFile, s.changeOptions, s.changeUnused, s.addSpare, s.takeBack,
 		s.command, s.command, s.command, s.command, s.repeat, s.repeat, s.callForEachNode, s.loseHeads,
-		s.losePower, s.usePower, s.usePower, s.syncSome, s.breakMachine, s.backUp, s.restoreBackup,
+		s.losePower, s.usePower, s.usePower, s.syncSome, s.breakMachine, s.backUp, s.restoreBackup, s.startJobs, s.startJobs, s.endJobs,
 	}
 	if isStaged {
 		steps = append(steps, s.buildVersion, s.buildVersion, s.buildGood, s.buildGood, s.command, s.command, s.promoteSome, s.rollBack, s.undo, s.undo, s.changePin, s.reinstall)
@@ -183,6 +183,34 @@ func (s *sequence) syncSome() {
 	}
 }
 
+// startJobs gives some machines a job, also during a command. A job needs neither SSH nor pings, but Luna spares it only on a node
+// that is known to have had SSH, and is no damaged canary.
+func (s *sequence) startJobs() {
+	s.locked(func() {
+		for _, h := range s.hosts {
+			n, _ := s.machine.View().Node(h.name)
+			a := s.machine.View().Attempt(n.ID)
+			mayBeCanary := a.Open || a.Failure.Reason != ""
+			hasSSH := h.hasSSH() || a.SSH
+			allowsLogin := h.hasSSH() && !h.has("login")
+			isProtected := allowsLogin || (hasSSH && !mayBeCanary)
+			if pick(s, false, true) && h.runs && isProtected {
+				s.logf("%s starts a job", h.name)
+				h.hasJob = true
+			}
+		}
+	})
+}
+
+func (s *sequence) endJobs() {
+	s.logf("all jobs end")
+	s.locked(func() {
+		for _, h := range s.hosts {
+			h.hasJob = false
+		}
+	})
+}
+
 func (s *sequence) breakMachine() {
 	h := pick(s, s.hosts...)
 	isDead := pick(s, false, true)
@@ -216,7 +244,9 @@ func (s *sequence) command() {
 	o.Force = pick(s, false, false, true)
 	o.Settings = pick(s, false, true)
 	o.Kexec = pick(s, false, true)
-	o.Batch = pick(s, 0, 2)
+	o.Batch = pick(s, 0, 1, 2)
+	o.Grows = o.Batch == 1
+	o.KillJobs = pick(s, false, false, false, true)
 	o.Promoted = s.promoted != nil && pick(s, false, false, true)
 	o.MaxFailures = pick(s, 0, 9)
 	o.Timeout = pick(s, time.Minute, time.Minute, time.Minute, 3*time.Second)
@@ -268,11 +298,12 @@ func (s *sequence) checkVictims() {
 	})
 }
 
-// checkRepair corrects what is broken, and expects that one command brings the correction to all nodes.
+// checkRepair corrects what is broken, and expects that one command brings the correction to all nodes that allow a login.
 func (s *sequence) checkRepair() {
 	o := s.usual
 	o.Force = true
 	o.Kexec = pick(s, false, true)
+	s.endJobs()
 	s.locked(func() {
 		for _, h := range s.hosts {
 			h.isDead = false
@@ -297,7 +328,13 @@ func (s *sequence) checkRepair() {
 	}
 	ctx, cancel := context.WithTimeout(s.t.Context(), 9*time.Hour)
 	defer cancel()
-	if report, ok := s.newProcess().redeploy(ctx, all, o); !ok {
+	report, ok := s.newProcess().redeploy(ctx, all, o)
+	if busy := report.In(Busy); busy != nil {
+		s.checkLockedOut(busy)
+		o.KillJobs = true
+		report, ok = s.newProcess().redeploy(ctx, all, o)
+	}
+	if !ok {
 		s.t.Errorf("the good change has not passed: %s", summary(report))
 		return
 	}
@@ -309,6 +346,17 @@ func (s *sequence) checkRepair() {
 		}
 		if warnings := canary.NewView(s.machine.View(), time.Now()).Warnings(); warnings != nil {
 			s.t.Errorf("the status still warns: %v", warnings)
+		}
+	})
+}
+
+// checkLockedOut fails if a host without a job was called busy, although it admits the login.
+func (s *sequence) checkLockedOut(busy []string) {
+	s.locked(func() {
+		for _, name := range busy {
+			if h := s.host(name); h.hasSSH() && !h.has("login") {
+				s.t.Errorf("%s is called busy: %+v", name, *h)
+			}
 		}
 	})
 }

@@ -5,71 +5,24 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/state"
 )
 
-// This file has the clean restart, in which the system shuts down first. A machine in its firmware is as silent as one whose
-// shutdown hangs, so the time limit resets only a machine that shows that it has not stopped.
+// This file has the shutdown before a restart. A machine in its firmware is as silent as one whose shutdown hangs, so the time limit
+// resets only a machine that shows that it has not stopped.
 
-// wantsClean reports whether a running system of a node has to shut down.
-func (o Options) wantsClean(d api.Deployment) bool {
-	if o.Clean != nil {
-		return *o.Clean
+// hasSystem reports whether a node may run a system that can shut down. A node that is off, hangs or installs has none.
+func hasSystem(s state.NodeState, reach filesync.Reach) bool {
+	switch reach {
+	case filesync.Silent:
+		mayBlockPings := s.State == state.Booted
+		return s.Up || mayBlockPings
+	case filesync.Refuses: // as the installer does
+		return state.MayRun(s) || s.State == state.Down
+	default:
+		return true
 	}
-	return d.KeepsData || d.LocalBoot || d.Installed
-}
-
-// shutsDown reports whether the restart of a node through its firmware begins with a shutdown. A node that is off, hangs or
-// installs has no system that could obey.
-func (o Options) shutsDown(d api.Deployment, a access) bool {
-	mayBlockPings := d.State.State == state.Booted
-	mayObey := d.State.Up || mayBlockPings || a.reach != filesync.Silent
-	return mayObey && o.wantsClean(d)
-}
-
-// announceShutdowns states the time limit for the nodes of a batch that shut down.
-func (b *batch) announceShutdowns(nodes []*node) {
-	clean := only(nodes, func(n *node) bool { return n.action == restart && !n.turn.Kexec && b.shutsDown(n.api, n.access) })
-	if clean != nil {
-		b.progress(fmt.Sprintf("%s: shutting down %s, with a reset only after %v", b.title, hostlistOf(clean), b.ShutdownTimeout))
-	}
-}
-
-// planShutdown adds the shutdown to the result of a dry run.
-func (r *rollout) planShutdown(n *node) {
-	if n.action != restart || n.turn.Kexec || !r.shutsDown(n.api, n.access) {
-		return
-	}
-	if n.access.hasLogin {
-		n.Method = ByReboot
-	}
-	n.Notes = append(n.Notes, fmt.Sprintf("the system shuts down first, with a reset only after %v", r.ShutdownTimeout))
-}
-
-// shutDown restarts a running system, and waits for the node. SSH comes first, because systems can ignore the power button.
-func (t *turn) shutDown(ctx context.Context, before time.Time) error {
-	if err := t.mayRestart(ctx); err != nil {
-		return err
-	}
-	noSSH := t.cluster.Reboot(ctx, t.node)
-	if noSSH == nil {
-		t.Method = ByReboot
-		return t.afterReboot(ctx, before)
-	}
-	state, err := t.powerState(ctx)
-	if err != nil {
-		return &failure{kind: unreachable, reason: fmt.Sprintf("SSH: %v; BMC: %v", noSSH, err)}
-	}
-	if state == "off" {
-		return t.reset(ctx, before)
-	}
-	if err := t.mayRestart(ctx); err != nil {
-		return err
-	}
-	t.Method = ByBMC
-	return t.pressButton(ctx, before)
 }
 
 // afterReboot waits for a node that reboots by itself. A node that has fallen silent also gets the time for a boot before its reset.
@@ -123,11 +76,11 @@ func (t *turn) pressButton(ctx context.Context, before time.Time) error {
 // endShutdown resets a node that has not shut down in time, and waits for the node.
 func (t *turn) endShutdown(ctx context.Context, before time.Time) error {
 	late := fmt.Sprintf("the system has not shut down within %v", t.ShutdownTimeout)
-	isSent, err := t.power(ctx, true)
+	isSent, err := t.power(ctx)
 	switch {
 	case isSent:
 		t.note("reset through the BMC: %s", late)
-	case failureOf(err).kind == declined:
+	case failureOf(err).kind == declined, isBusy(err):
 		return fmt.Errorf("%s, and is not reset: %w", late, err)
 	default:
 		t.note("%s, and cannot be reset: %v", late, err)

@@ -25,6 +25,7 @@ const (
 	noBoot                         // no head has seen a boot, so the node has not loaded its system
 	unreachable                    // neither the BMC nor SSH could restart the node
 	declined                       // the node is off, another machine has its address, or Options.Guard forbids its restart
+	occupied                       // the node may run jobs
 )
 
 // failure is the error of a turn.
@@ -43,6 +44,9 @@ func (f *failure) summary() string { return cmp.Or(f.test, f.reason) }
 func failureOf(err error) failure {
 	if f, ok := errors.AsType[*failure](err); ok {
 		return *f
+	}
+	if _, ok := errors.AsType[filesync.BusyError](err); ok {
+		return failure{kind: occupied}
 	}
 	return failure{kind: unhealthy}
 }
@@ -206,6 +210,8 @@ func (t *turn) fail(ctx context.Context, err error, first state.NodeState) {
 	case f.kind == declined:
 		t.State = Skipped
 		t.Reason = err.Error()
+	case f.kind == occupied:
+		t.setBusy(err)
 	case f.kind == unreachable && !mayBeBroken:
 		t.State = Missed
 		t.Reason = err.Error()

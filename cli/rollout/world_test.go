@@ -79,6 +79,7 @@ type host struct {
 	isDefective            bool // the machine hangs at the start of each system
 	isOff                  bool
 	refusal                string // of the installer, because of the disks
+	hasJob                 bool   // until the system stops
 
 	boots   int
 	granted int      // world.changes at the last turn
@@ -391,6 +392,7 @@ func (w *world) stop(h *host) {
 	}
 	h.runs = false
 	h.starts = false
+	h.hasJob = false
 	h.boots++
 	boot := h.boots
 	time.AfterFunc(pingTime, func() {
@@ -588,6 +590,7 @@ func (w *world) boot(h *host, method string) {
 type process struct {
 	*world
 	isKilled  atomic.Bool
+	killsJobs bool
 	restarted map[string]time.Time
 }
 
@@ -704,6 +707,9 @@ func (p *process) Busy(_ context.Context, nodes string) ([]string, error) {
 
 func (p *process) restart(h *host, method string) {
 	n, _ := p.machine.View().Node(h.name)
+	if h.hasJob && !p.killsJobs {
+		p.t.Errorf("the restart of %s has killed a job: %s", h.name, method)
+	}
 	h.unseen = nil
 	if !h.isOff {
 		h.wasWell = h.isHealthy()
@@ -745,8 +751,23 @@ func (p *process) Power(_ context.Context, node, do string) (string, error) {
 	return "on", err
 }
 
-func (p *process) overSSH(ctx context.Context, d api.Deployment, method, kexec string) error {
-	if _, err := p.LogIn(ctx, d); err != nil {
+// Shutdown takes no time, and also works on a system that hangs: see stoppable for the other cases.
+func (p *process) Shutdown(ctx context.Context, node string, _ time.Duration) (string, error) {
+	return p.Power(ctx, node, "button")
+}
+
+func (p *process) Idle(ctx context.Context, d api.Deployment) error {
+	_, err := p.LogIn(ctx, d)
+	p.locked(func() {
+		if err == nil && p.host(d.State.Name).hasJob {
+			err = filesync.BusyError("the node runs processes of alice")
+		}
+	})
+	return err
+}
+
+func (p *process) overSSH(ctx context.Context, d api.Deployment, onlyIdle bool, method, kexec string) error {
+	if err := p.Idle(ctx, d); err != nil && (onlyIdle || !isBusy(err)) {
 		return err
 	}
 	h := p.host(d.State.Name)
@@ -762,12 +783,12 @@ func (p *process) overSSH(ctx context.Context, d api.Deployment, method, kexec s
 	return nil
 }
 
-func (p *process) Kexec(ctx context.Context, d api.Deployment) error {
-	return p.overSSH(ctx, d, ByKexec, d.Target)
+func (p *process) Kexec(ctx context.Context, d api.Deployment, onlyIdle bool) error {
+	return p.overSSH(ctx, d, onlyIdle, ByKexec, d.Target)
 }
 
-func (p *process) Reboot(ctx context.Context, d api.Deployment) error {
-	return p.overSSH(ctx, d, ByReboot, "")
+func (p *process) Reboot(ctx context.Context, d api.Deployment, onlyIdle bool) error {
+	return p.overSSH(ctx, d, onlyIdle, ByReboot, "")
 }
 
 func (p *process) Reach(ctx context.Context, d api.Deployment) (reach filesync.Reach) {
@@ -813,6 +834,7 @@ func (p *process) Check(_ context.Context, d api.Deployment, command string) (er
 // redeploy runs a command, and checks the meaning of the exit status 0.
 func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ Report, isSuccess bool) {
 	begin := time.Now()
+	p.killsJobs = o.KillJobs
 	var changes int
 	wanted := map[string]system{}
 	p.locked(func() {
@@ -847,7 +869,7 @@ func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ 
 			}
 		}
 	})
-	if err != nil || report.Stopped != "" || report.In(Failed, Missed) != nil {
+	if err != nil || report.Stopped != "" || report.In(Failed, Missed, Busy) != nil {
 		return report, false
 	}
 	p.locked(func() {

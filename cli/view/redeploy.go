@@ -36,6 +36,9 @@ func RedeployText(r rollout.Report) string {
 	if r.Stopped != "" {
 		b.WriteString("stopped: " + terminal.Printable(r.Stopped) + "\n")
 	}
+	if r.In(rollout.Busy) != nil {
+		b.WriteString("Repeat the command when the busy nodes are free, or add --kill-jobs.\n")
+	}
 	if failed := r.In(rollout.Failed); failed != nil {
 		b.WriteString("To find the cause:\n  luna why " + hostlist.Compress(failed) + "\n")
 	}

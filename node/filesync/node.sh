@@ -213,6 +213,49 @@ waits_for_network() {
 
 # The operations of a redeployment.
 
+# idle fails if ordinary users have processes, and then prints their names. Only its own failure has the status 75.
+idle() {
+	[ -r /proc/1/status ] || { echo "/proc is not mounted" && exit 75; }
+	first=1000 users=
+	for file in /usr/etc/login.defs /usr/etc/login.defs.d/*.defs /etc/login.defs /etc/login.defs.d/*.defs; do
+		while read -r key value _; do
+			case $key=$value in UID_MIN=*[!0-9]* | UID_MIN=) ;; UID_MIN=*) first=$value ;; esac
+		done <"$file"
+	done 2>/dev/null
+	for process in /proc/[0-9]*; do
+		is_job "$process" 2>/dev/null && users="$users $uid"
+	done
+	[ -n "$users" ] || return 0
+	printf users:
+	for uid in $(echo "$users" | tr ' ' '\n' | sort -nu | head -n 10); do
+		name=$(timeout 2 id -nu "$uid" 2>/dev/null </dev/null) || name=$uid
+		printf ' %s' "$name"
+	done
+	exit 75
+}
+
+# is_job DIRECTORY sets "uid" to the owner of a process, and fails unless the process is the work of an ordinary user.
+is_job() {
+	uid=
+	while read -r key value _; do
+		case $key in
+		Name:) name=$value ;;
+		State:) state=$value ;;
+		PPid:) parent=$value ;;
+		Uid:) uid=$value && break ;;
+		esac
+	done <"$1/status"
+	case $uid in '' | 0 | 65534 | 4294967294) return 1 ;; esac # it has just ended, or belongs to root or nobody
+	[ "$uid" -ge "$first" ] && [ ! -e "/run/systemd/dynamic-uid/$uid" ] || return
+	set -- "$1"/task/*
+	[ "$state" != Z ] || [ $# -gt 1 ] || return # a zombie can have running threads
+	case $parent:$name in
+	1:systemd | *:'(sd-pam)') return 1 ;; # the service manager of a user stays after the last session
+	1:*) # sites give the accounts of daemons such as munged ordinary uids, but no shell
+		case $(timeout 2 getent passwd "$uid" </dev/null) in */nologin | */false) return 1 ;; esac ;;
+	esac
+}
+
 # cards MAC prints the PCI vendor and device of each network card with the address. The ports of a bond share an address.
 cards() {
 	for nic in /sys/class/net/*; do

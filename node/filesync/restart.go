@@ -62,11 +62,43 @@ func busID(cards string) string {
 	return fmt.Sprintf("01:%02x:%02x:%02x:%02x", vendor>>8, vendor&0xff, device>>8, device&0xff)
 }
 
+// BusyError says why a node that has admitted the login may run jobs.
+type BusyError string
+
+func (e BusyError) Error() string { return string(e) }
+
+// busyStatus is the exit status with which the function idle fails.
+const busyStatus = "75"
+
+// busyErrorOf describes a failure of the function idle.
+func busyErrorOf(failed *callError) BusyError {
+	if users, ok := strings.CutPrefix(failed.output, "users: "); ok {
+		return BusyError("the node runs processes of " + strings.ReplaceAll(users, " ", ", "))
+	}
+	return BusyError("cannot look for jobs: " + failed.Error())
+}
+
+// Idle returns a [BusyError] if ordinary users have processes, or if the node cannot tell.
+func (s *Session) Idle() error {
+	_, err := s.sh.call("idle")
+	if failed, ok := errors.AsType[*callError](err); ok {
+		return busyErrorOf(failed)
+	}
+	return err
+}
+
 // Kexec loads a kernel, and begins a clean shutdown that ends in this kernel. The node gets the token before the initrd.
-// If the session ends before the shutdown, the node itself unloads the kernel.
-func (s *Session) Kexec(args string, kernel, token, initrd []byte) error {
+// If the session ends before the shutdown, the node itself unloads the kernel. With onlyIdle, the test of [Session.Idle] follows the
+// transfer, which can take minutes.
+func (s *Session) Kexec(args string, kernel, token, initrd []byte, onlyIdle bool) error {
 	load := command("load_kernel", args, len(kernel), len(token), len(initrd))
-	if _, err := s.sh.call(load+" && confirmed && start_kernel", kernel, token, initrd); err != nil {
+	if onlyIdle {
+		load += " && idle"
+	}
+	_, err := s.sh.call(load+" && confirmed && start_kernel", kernel, token, initrd)
+	if failed, ok := errors.AsType[*callError](err); ok && failed.status == busyStatus {
+		return busyErrorOf(failed)
+	} else if err != nil {
 		return fmt.Errorf("load the kernel: %w", err)
 	}
 	return s.restart(":") // the first call is still running, and takes this call as its confirmation
@@ -117,6 +149,7 @@ type Reach int
 const (
 	Silent  Reach = iota // the machine is off, or has no route
 	Refuses              // the machine runs, but its SSH server does not
+	Hangs                // a server accepts the connection, but sends no greeting
 	Answers
 )
 
@@ -133,7 +166,7 @@ func Knock(ctx context.Context, to netip.AddrPort) Reach {
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
 	greeting := make([]byte, 4)
 	if _, err := io.ReadFull(conn, greeting); err != nil || string(greeting) != "SSH-" {
-		return Refuses
+		return Hangs
 	}
 	return Answers
 }

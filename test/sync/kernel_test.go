@@ -107,7 +107,7 @@ func (tc restartCase) run(c *cluster, n *node, setup filesync.NodeSetup) {
 			result <- s.Reboot()
 			return
 		}
-		result <- s.Kexec("quiet", []byte("kernel"), []byte("token"), []byte("initrd"))
+		result <- s.Kexec("quiet", []byte("kernel"), []byte("token"), []byte("initrd"), true)
 	}()
 	if strings.Contains(tc.files, "hold") {
 		c.await("a program waits", func() bool { return read(dir+"waits") != "" })
