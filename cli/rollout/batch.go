@@ -157,6 +157,7 @@ func (b *batch) poll(ctx context.Context) error {
 		b.lastLine = line
 		b.progress(line)
 	}
+	b.showProgress()
 	b.renew(open)
 	return b.record(ctx)
 }

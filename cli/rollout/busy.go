@@ -73,7 +73,7 @@ func lookForJobs(ctx context.Context, c Cluster, d api.Deployment, isCanary bool
 		return unasked + "the node has never had SSH", nil
 	}
 	// The canary of a change has to get the correction. But a refused login may also mean that the administrator has the wrong keys.
-	hasFailedAsCanary := d.Standing.Damaged || (isCanary && d.Standing.State().IsOpen())
+	hasFailedAsCanary := d.Standing.Damaged || (isCanary && d.Standing.State.IsOpen())
 	if hasFailedAsCanary && (reach != filesync.Answers || newPeers(c).showRightKeys(ctx, d, true)) {
 		return unasked + "the failed canary allows no login", nil
 	}

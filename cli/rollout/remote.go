@@ -85,6 +85,11 @@ func (r *Remote) Busy(ctx context.Context, nodes string) ([]string, error) {
 	return fresh(*r.Head, func(c *api.Client) ([]string, error) { return c.Busy(ctx, nodes) })
 }
 
+// Beacon implements Cluster.
+func (r *Remote) Beacon(rollout string) (show func(api.RolloutProgress), end func()) {
+	return r.Head.Beacon(rollout)
+}
+
 // Power implements Cluster.
 func (r *Remote) Power(ctx context.Context, node, do string) (string, error) {
 	defer r.slot()()

@@ -74,6 +74,8 @@ type Cluster interface {
 	Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error)
 	// Busy returns the nodes on which a rollout works.
 	Busy(ctx context.Context, nodes string) ([]string, error)
+	// Beacon shows the rollout in the status: see [api.Client.Beacon].
+	Beacon(rollout string) (show func(api.RolloutProgress), end func())
 	// Power executes an operation of lpower, and returns the power state.
 	Power(ctx context.Context, node, do string) (string, error)
 	// Shutdown presses the power button, and waits up to limit until the machine is off. Without an error, the state is "on" if the
@@ -99,6 +101,7 @@ type rollout struct {
 	id        string
 	cluster   Cluster
 	progress  func(string)
+	show      func(api.RolloutProgress)
 	nodes     []*node
 	byName    map[string]*node
 	namesOne  bool // a person has named a single node, which may then be in maintenance
@@ -137,6 +140,9 @@ type node struct {
 func Run(ctx context.Context, c Cluster, selection string, o Options, progress func(string)) (Report, error) {
 	r := &rollout{Options: o, id: rand.Text(), cluster: c, progress: progress, byName: map[string]*node{}}
 	r.namesOne = maintenance.NamesOne(selection) && o.Guard == nil
+	show, end := c.Beacon(r.id)
+	defer end()
+	r.show = show
 	stopped := ""
 	err := r.begin(ctx, selection)
 	for err == nil && stopped == "" && len(r.in(Pending)) > 0 {
@@ -235,6 +241,7 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 	if r.DryRun {
 		return r.plan(ctx, open)
 	}
+	r.showProgress()
 	if batch == nil && open != nil {
 		answer, err := r.ask(ctx, canary.TurnRequest{Wishes: r.wishes(ctx, open)})
 		if err != nil {
@@ -270,6 +277,18 @@ func (o Options) grow(size, returned int) int {
 		return size
 	}
 	return size + min(returned, size)
+}
+
+// showProgress updates what luna status says about the rollout.
+func (r *rollout) showProgress() {
+	p := api.RolloutProgress{Nodes: names(r.nodes), Done: len(r.nodes) - len(r.in(Pending)), Failed: len(r.in(Failed))}
+	for _, n := range r.nodes {
+		if n.To != "" && n.State != Skipped && !slices.Contains(p.Versions, n.To) {
+			p.Versions = append(p.Versions, n.To)
+		}
+	}
+	slices.Sort(p.Versions)
+	r.show(p)
 }
 
 // read describes nodes, and waits for a head if necessary.

@@ -696,6 +696,10 @@ func (w *world) condemn(h *host) {
 	}
 }
 
+func (*process) Beacon(string) (show func(api.RolloutProgress), end func()) {
+	return func(api.RolloutProgress) {}, func() {}
+}
+
 func (p *process) Busy(_ context.Context, nodes string) ([]string, error) {
 	inv := p.machine.View()
 	selected, err := inv.SelectNodes(nodes)
