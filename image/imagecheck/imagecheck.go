@@ -30,12 +30,16 @@ type Image struct {
 	Resolve func(host string) []netip.Addr
 }
 
-// Check returns an error if no node can boot the image. The warnings are problems that may not affect all nodes, or that
-// a postscript may solve.
+// Check returns an error if no node can boot the image, or if its kernel lacks a driver of DKMS. The warnings are problems that may
+// not affect all nodes, or that a postscript may solve.
 func Check(image Image) (warnings []string, err error) {
 	c := checker{Image: image, imageDir: imageDir(image.ImageDir)}
 	c.packages = packagesOf(c.imageDir)
 	if _, err := Architecture(image); err != nil {
+		return nil, err
+	}
+	ofDrivers, err := c.missingDrivers()
+	if err != nil {
 		return nil, err
 	}
 	checks := []func() string{c.initProgram, c.networkDrivers, c.signingKeys, c.firmware, c.microcode, c.maskedNetwork, c.container, c.login, c.manyIDs, c.selinuxFiles, c.selinuxKernel, c.selinuxOverlay}
@@ -44,7 +48,7 @@ func Check(image Image) (warnings []string, err error) {
 			warnings = append(warnings, warning)
 		}
 	}
-	return slices.Concat(warnings, c.missingDrivers(), c.leftovers()), nil
+	return slices.Concat(warnings, ofDrivers, c.leftovers()), nil
 }
 
 // NetworkManagers returns the names of the programs that configure the network of a node with the image directory.

@@ -16,33 +16,45 @@ import (
 
 var moduleFile = regexp.MustCompile(`\.ko(\.gz|\.xz|\.zst)?$`)
 
-// missingDrivers finds the drivers that a kernel update has left behind, and names each of them once.
-func (c checker) missingDrivers() (warnings []string) {
+// missingDrivers finds the drivers that a kernel update has left behind. Those of DKMS are an error, because the site has registered them.
+func (c checker) missingDrivers() (warnings []string, err error) {
 	byKernel := c.imageDir.vendorModulesByKernel()
 	present := append(c.addedModules(), byKernel[c.KernelVersion]...)
-	drivers, theirModules := c.missingInDKMS(present)
-	if len(drivers) > 0 {
-		warnings = append(warnings, fmt.Sprintf("DKMS has installed no module of %[1]s for the kernel %[2]s, so nodes will run without it: "+
-			"install the headers of this kernel in the image, and run 'luna osimage shell %[3]s dkms autoinstall -k %[2]s'. "+
-			"If a driver does not support the kernel, change the kernver of the osimage, or remove the driver", plural.List(drivers), c.KernelVersion, c.Name))
+	if drivers := c.missingInDKMS(present); len(drivers) > 0 {
+		return nil, fmt.Errorf("DKMS has installed no module of %[1]s for the kernel %[2]s in %[3]s, so nodes would run without it. "+
+			"Install the headers of this kernel in the image, and run 'luna osimage shell %[4]s dkms install %[5]s -k %[2]s'. "+
+			"If the driver does not support the kernel, choose another one with 'luna osimage set %[4]s kernver=VERSION'. "+
+			"If no node needs the driver, remove its package, or run 'dkms remove %[5]s --all' in that shell",
+			plural.List(drivers), c.KernelVersion, c.ImageDir, c.Name, dkmsOperand(drivers))
 	}
-	return append(warnings, c.vendorModules(byKernel, slices.Concat(present, theirModules))...)
+	return c.vendorModules(byKernel, present), nil
 }
 
-// missingInDKMS returns the drivers of DKMS that the selected kernel lacks, and their modules. It does not compare kernels, because DKMS
-// deletes the modules together with a kernel. A module that is present counts also if it comes from weak-updates or from a package.
-func (c checker) missingInDKMS(present []string) (drivers, theirModules []string) {
+// dkmsOperand returns the name of the only driver for a command of DKMS, or a placeholder.
+func dkmsOperand(drivers []string) string {
+	if len(drivers) == 1 {
+		return drivers[0]
+	}
+	return "NAME/VERSION"
+}
+
+// missingInDKMS returns NAME/VERSION of the drivers of DKMS that the selected kernel lacks in all their versions. It does not compare kernels,
+// because DKMS deletes the modules together with a kernel. A module that is present counts also if it comes from weak-updates or from a package.
+// AUTOINSTALL and BUILD_EXCLUSIVE_* are no excuse: with them, DKMS skips a new kernel and reports success.
+func (c checker) missingInDKMS(present []string) (drivers []string) {
 	isPresent := func(module string) bool { return slices.Contains(present, module) }
 	for _, dir := range c.imageDir.glob(cmp.Or(c.imageDir.dkmsSetting("dkms_tree"), "/var/lib/dkms"), "*/") {
-		hasSource := c.imageDir.read(c.imageDir.glob(dir, "*/source/dkms.conf")...) != ""
 		modules, isInstalled := c.installedByDKMS(dir)
-		modules = append(modules, kmod.Name(dir))
-		if hasSource && !isInstalled && !slices.ContainsFunc(modules, isPresent) {
-			drivers = append(drivers, path.Base(dir))
-			theirModules = append(theirModules, modules...)
+		if isInstalled || isPresent(kmod.Name(dir)) || slices.ContainsFunc(modules, isPresent) {
+			continue
+		}
+		for _, version := range c.imageDir.glob(dir, "*/") {
+			if hasSource := c.imageDir.read(version+"/source/dkms.conf") != ""; hasSource {
+				drivers = append(drivers, path.Base(dir)+"/"+path.Base(version))
+			}
 		}
 	}
-	return drivers, theirModules
+	return drivers
 }
 
 // dkmsLink matches kernel-VERSION-ARCHITECTURE, the link from the directory of a driver to the build that DKMS has installed.
@@ -52,12 +64,27 @@ var dkmsLink = regexp.MustCompile(`^kernel-(.+)-[^-]+$`)
 func (c checker) installedByDKMS(dir string) (modules []string, isInstalled bool) {
 	for _, name := range c.imageDir.glob(dir, "*/") {
 		link := dkmsLink.FindStringSubmatch(path.Base(name))
-		if _, target := c.imageDir.find(name); link != nil && target != nil {
-			modules = append(modules, c.imageDir.modulesAt(name+"/module", map[string]bool{})...)
-			isInstalled = isInstalled || link[1] == c.KernelVersion
+		if _, target := c.imageDir.find(name); link == nil || target == nil {
+			continue
+		}
+		built := c.imageDir.modulesAt(name+"/module", map[string]bool{})
+		modules = append(modules, built...)
+		if link[1] == c.KernelVersion {
+			isInstalled = len(built) == 0 || c.hasAnyModule(built) // sites delete the builds to save memory
 		}
 	}
 	return modules, isInstalled
+}
+
+// hasAnyModule reports whether the selected kernel has the file of one of the modules. The link of DKMS outlives deleted files.
+func (c checker) hasAnyModule(modules []string) bool {
+	seen := map[string]bool{}
+	for _, dir := range c.modulesFiles("") {
+		if slices.ContainsFunc(c.imageDir.modulesAt(dir, seen), func(name string) bool { return slices.Contains(modules, name) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // dkmsSetting returns a variable of DKMS's configuration, or "".

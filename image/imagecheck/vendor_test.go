@@ -40,8 +40,8 @@ func TestVendorModules(t *testing.T) {
 func TestDKMS(t *testing.T) {
 	const (
 		driver  = "var/lib/dkms/lustre-client/"
-		missing = "DKMS has installed no module of lustre-client for the kernel V, so nodes will run without it: " +
-			"install the headers of this kernel in the image, and run 'luna osimage shell compute dkms autoinstall -k V'"
+		conf    = "usr/src/lustre-client-2.15/dkms.conf"
+		missing = "DKMS has installed no module of lustre-client/2.15 for the kernel V in "
 	)
 	built := func(kernel string) files { return files{driver + "2.15/" + kernel + "/x86_64/module/lnet.ko.xz": "m"} }
 	installed := func(kernel string) files {
@@ -52,7 +52,7 @@ func TestDKMS(t *testing.T) {
 	}
 	added := rhel9.with(files{
 		"var/lib/dkms/mok.pub": "certificate", "var/lib/dkms/dkms_dbversion": "2.0.0",
-		driver + "2.15/source": "-> /usr/src/lustre-client-2.15", "usr/src/lustre-client-2.15/dkms.conf": "AUTOINSTALL=yes\n",
+		driver + "2.15/source": "-> /usr/src/lustre-client-2.15", conf: "AUTOINSTALL=yes\n",
 	})
 	old := added.with(installed("OLD"))
 	for name, test := range map[string]struct {
@@ -69,20 +69,35 @@ func TestDKMS(t *testing.T) {
 		"broken weak update":    {added.with(files{"usr/lib/modules/V/weak-updates/lnet.ko.xz": "-> /lib/modules/OLD/extra/lnet.ko.xz"}), missing},
 		"module from a package": {added.with(files{"usr/lib/modules/V/extra/lustre_client.ko": "m"}), ""},
 		"in the kernel's place": {added.with(installed("V")).with(files{"usr/lib/modules/V/extra": absent, "usr/lib/modules/V/kernel/lnet.ko": "m"}), ""},
-		"two versions":          {old.with(files{driver + "2.16/source": "-> /usr/src/lustre-client-2.15"}), missing},
+		"module is deleted":     {added.with(installed("V")).with(files{"usr/lib/modules/V/extra": absent}), missing},
+		"builds are deleted":    {added.with(installed("V")).with(files{driver + "2.15/V/x86_64/module": absent, driver + "2.15/V/x86_64/log/make.log": "l"}), ""},
+		"Ubuntu's place":        {added.with(installed("V")).with(files{"usr/lib/modules/V/extra": absent, "usr/lib/modules/V/updates/dkms/lnet.ko.zst": "m"}), ""},
+		"SUSE's place":          {added.with(installed("V")).with(files{"usr/lib/modules/V/extra": absent, "usr/lib/modules/V/updates/lnet.ko.zst": "m"}), ""},
+		"no AUTOINSTALL":        {old.with(files{conf: "PACKAGE_NAME=lustre-client\n"}), missing},
+		"kernel is excluded":    {old.with(files{conf: "AUTOINSTALL=yes\nBUILD_EXCLUSIVE_KERNEL=^OLD\n"}), missing},
+		"two versions":          {old.with(files{driver + "2.16/source": "-> /usr/src/lustre-client-2.15"}), "DKMS has installed no module of lustre-client/2.15, lustre-client/2.16 for"},
 		"one version installed": {added.with(installed("V")).with(files{driver + "2.16/source": "-> /usr/src/lustre-client-2.15"}), ""},
 		"removed driver":        {added.with(built("OLD")).with(files{"usr/src": absent}), ""},
 		"source is deleted":     {old.with(files{"usr/src": absent}), "the vendor modules lnet exist for the kernel OLD"},
 		"state is deleted":      {old.with(files{"var/lib/dkms": absent}), "the vendor modules lnet exist for the kernel OLD"},
-		"two drivers":           {old.with(files{"var/lib/dkms/zfs/2.3/source/dkms.conf": "c"}), "no module of lustre-client, zfs for"},
-		"dkms_tree":             {rhel9.with(files{"etc/dkms/framework.conf": "dkms_tree=\"/opt/dkms\"\n", "opt/dkms/zfs/2.3/source/dkms.conf": "c"}), "no module of zfs for"},
+		"two drivers":           {old.with(files{"var/lib/dkms/zfs/2.3/source/dkms.conf": "c"}), "DKMS has installed no module of lustre-client/2.15, zfs/2.3 for"},
+		"dkms_tree":             {rhel9.with(files{"etc/dkms/framework.conf": "dkms_tree=\"/opt/dkms\"\n", "opt/dkms/zfs/2.3/source/dkms.conf": "c"}), "DKMS has installed no module of zfs/2.3 for"},
 	} {
-		t.Run(name, func(t *testing.T) { expect(t, test.tree.image(t), test.want) })
+		t.Run(name, func(t *testing.T) {
+			image := test.tree.image(t)
+			if isRefusal := strings.HasPrefix(test.want, "DKMS"); !isRefusal {
+				expect(t, image, test.want)
+			} else if _, err := Check(image); err == nil || !strings.HasPrefix(err.Error(), test.want) {
+				t.Errorf("got the error %v, want %q", err, test.want)
+			}
+		})
 	}
 
-	warnings, err := Check(old.with(files{"usr/lib/modules/OLD/extra/nvidia.ko": "m"}).image(t))
-	must(t, err)
-	if len(warnings) != 2 || !strings.HasPrefix(warnings[0], missing) || !strings.HasPrefix(warnings[1], "the vendor modules nvidia exist") {
-		t.Errorf("with a kmod package beside DKMS: %q", warnings)
+	image := old.image(t)
+	_, err := Check(image)
+	for _, want := range []string{image.ImageDir, "'luna osimage shell compute dkms install lustre-client/2.15 -k V'", "'dkms remove lustre-client/2.15 --all'"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the refusal lacks %q: %v", want, err)
+		}
 	}
 }
