@@ -1,9 +1,7 @@
 package agent_test
 
 import (
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -167,39 +165,6 @@ func TestBuildKeepsKernelAndModulesTogether(t *testing.T) {
 	s.install("6.1", "a build with the same name")
 	h1.refused(buildCompute+" --boot --force", "modules of kernel 6.1")
 	h1.refused(buildCompute+" --image --force", "build the boot files too")
-}
-
-func TestBuildWarnsOfNewerKernel(t *testing.T) {
-	t.Parallel()
-	s := newBuildSite(t)
-	h1 := s.on(0)
-	s.install("6.2", "first build")
-	h1.luna(buildCompute, "warning: the image has the newer kernel 6.2, but nodes will boot 6.1")
-	h1.luna("osimage set compute kernver=6.2")
-	h1.lunaWithout(buildCompute, "newer kernel")
-}
-
-func TestEmptyKernverFollowsTheNewestKernel(t *testing.T) {
-	t.Parallel()
-	s := newBuildSite(t)
-	h1 := s.on(0)
-	h1.luna("osimage set compute kernver=")
-	archive := filepath.Join(s.dir, "compute.tar")
-	noError(t, exec.CommandContext(t.Context(), "tar", "-C", s.tree, "-cf", archive, ".").Run())
-	for i, command := range []string{buildCompute, buildCompute, "osimage unpack compute", "osimage import compute " + archive + " --no-pack --force"} {
-		h1.luna(command)
-		kernel := fmt.Sprint("6.", i+2)
-		s.install(kernel, "first build")
-		h1.luna("osimage kernels compute", kernel+" <=")
-		h1.lunaWithout(buildCompute, "newer kernel")
-		if got := h1.bootVersion().KernVer; got != kernel {
-			t.Errorf("after luna %s, a build takes the kernel %s, want %s", command, got, kernel)
-		}
-	}
-	h1.luna("osimage clone compute copy -p " + s.tree + "-copy")
-	if o, _ := h1.head.View().OSImage("copy"); o.KernVer != "" {
-		t.Errorf("the copy has the kernver %s", o.KernVer)
-	}
 }
 
 func TestBuildAfterWrongClock(t *testing.T) {

@@ -31,6 +31,8 @@ type ComparedVersion struct {
 	Created time.Time `json:"created"`
 	KernVer string    `json:"kernver" doc:"version of the kernel"`
 	Comment string    `json:"comment,omitempty"`
+
+	NewerKernel string `json:"newer_kernel,omitempty" doc:"newer kernel that the version has installed, but does not boot"`
 }
 
 // PackageChange has the installed versions of a package on both sides. Kernels can have several.
@@ -52,6 +54,16 @@ type PathChange struct {
 type ImagePackages struct {
 	Packages []PackageUse      `json:"packages"`
 	Unknown  []UnknownPackages `json:"unknown" doc:"versions and nodes that may have the packages, too"`
+
+	UnusedKernels []UnusedKernel `json:"unused_kernels" doc:"versions that have a newer kernel installed than they boot"`
+}
+
+// UnusedKernel is a version that has a newer kernel installed than it boots.
+type UnusedKernel struct {
+	Version     string `json:"version" doc:"ID of the version"`
+	KernVer     string `json:"kernver" doc:"kernel that the version boots"`
+	NewerKernel string `json:"newer_kernel"`
+	Nodes       string `json:"nodes" doc:"hostlist"`
 }
 
 // PackageUse is a version of a package, with its nodes.

@@ -246,12 +246,12 @@ func (h *testHead) prepare(_ context.Context, c inventory.Command) (inventory.Co
 		switch {
 		case strings.HasSuffix(path, "/empty"):
 			return c, inventory.Errorf(inventory.KindInvalid, "osimage", name, "No kernels installed in '%s'", path)
-		case version == "" || version == "ANY":
-			version = testKernels[0]
-		case !slices.Contains(testKernels, version):
+		case version == "ANY":
+			p.Value.KernVer = ""
+		case version != "" && !slices.Contains(testKernels, version):
 			return c, inventory.Errorf(inventory.KindInvalid, "osimage", name, "Available kernels are %q", testKernels)
 		}
-		a.Document.OSImages[name] = p.Drop("kernver").Or(inventory.Given(inventory.OSImageSettings{KernVer: version}))
+		a.Document.OSImages[name] = p.Or(inventory.Given(inventory.OSImageSettings{KernVerConfirmed: true}))
 	}
 	return c, nil
 }

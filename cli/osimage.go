@@ -23,9 +23,27 @@ func osimageCommand(a *app) *cobra.Command {
 }
 
 func osimageList(a *app) *cobra.Command {
+	var kernelOf func(api.OSImage) string
 	return listCommand(a, "osimage", "List the osimages", []string{"Name", "Path", "Kernel version"},
-		func(ctx context.Context, s *session, _ bool) ([]api.OSImage, error) { return s.OSImages(ctx) },
-		func(o api.OSImage) []any { return []any{o.Name, o.Path, o.KernVer} }, view.OSImageList)
+		func(ctx context.Context, s *session, _ bool) ([]api.OSImage, error) {
+			kernelOf = func(o api.OSImage) string { return shownKernel(ctx, s, o) }
+			return s.OSImages(ctx)
+		},
+		func(o api.OSImage) []any { return []any{o.Name, o.Path, kernelOf(o)} }, view.OSImageList)
+}
+
+// shownKernel returns the kernver for the tables of Luna 1.2, whose readers expect a kernel also if the osimage follows its newest one.
+func shownKernel(ctx context.Context, s *session, o api.OSImage) string {
+	if o.KernVer != "" {
+		return o.KernVer
+	}
+	if len(o.Versions) > 0 {
+		return o.Versions[0].KernVer
+	}
+	if kernels, _ := s.Kernels(ctx, o.Name); len(kernels) > 0 { // another head may have the image directory
+		return kernels[0]
+	}
+	return ""
 }
 
 func osimageShow(a *app) *cobra.Command {
@@ -50,13 +68,16 @@ func osimageShow(a *app) *cobra.Command {
 					return view.WriteText(s.stdout(), value)
 				}
 			}
+			if out.isBordered() {
+				o.KernVer = shownKernel(ctx, s, o)
+			}
 			return out.print(s.stdout(), o, func() *view.Table { return out.settings(view.OSImageSettings(o), view.OSImageTable(o, out.all)) })
 		}),
 	})
 	out.showAll(c)
 	f := c.Flags()
 	f.BoolP("path", "p", false, "print the path of the image directory")
-	f.BoolP("kernver", "k", false, "print the kernels of the image directory on this head; <= marks the kernel of the newest version")
+	f.BoolP("kernver", "k", false, "print the kernels of the image directory on this head; <= marks the kernel of the next build")
 	f.Bool("kernopts", false, "print the kernel options (alias -o without a format)")
 	f.BoolP("grab_exclude_list", "e", false, "print the files that grab does not copy")
 	f.BoolP("grab_filesystems", "f", false, "print the file systems that grab copies")
@@ -132,7 +153,10 @@ func printKernels(ctx context.Context, s *session, o api.OSImage) error {
 	if o.KernVer == "" && len(kernels) > 0 {
 		o.KernVer = kernels[0] // the newest
 	}
-	kernels = append(slices.Clone(kernels), o.KernVer)
+	if k := shownKernel(ctx, s, o); k != "" {
+		o.KernVer = k
+		kernels = append(slices.Clone(kernels), k)
+	}
 	slices.Sort(kernels)
 	var b strings.Builder
 	for _, k := range slices.Compact(kernels) {
@@ -152,6 +176,7 @@ func osimageAdd(a *app) *cobra.Command {
 		Short: "Add an osimage from a chroot directory on this head",
 		Long: `Add an osimage from a chroot directory on the answering head. The image directory must contain a kernel.
 Scripts and disks also need dracut. Nodes can boot the osimage after luna osimage build.
+Without kernver, each build takes the newest kernel.
 ` + aboutAssignments("osimage"),
 		Example: "  luna osimage add compute path=/opt/luna/os/compute",
 	}, "osimage", "", func(_ context.Context, s *session, ch *fieldChanges) error {

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -56,8 +57,9 @@ func osimagePackages(a *app) *cobra.Command {
 		Long: `List each version of a package in the versions of an osimage, with the nodes that run it.
 PATTERN has the wildcards of a shell. Without a wildcard, it is the whole name of a package.
 
-Warnings name the versions and the nodes whose packages are unknown. Luna does not know
-the packages that a script or a person has installed on a node.`,
+Warnings name the versions and the nodes whose packages are unknown, and those that have
+a newer kernel installed than they boot. Luna does not know the packages that a script or
+a person has installed on a node.`,
 		Example: `  luna osimage packages compute openssl
   luna osimage packages compute 'libssl*'`,
 	})
@@ -66,7 +68,7 @@ the packages that a script or a person has installed on a node.`,
 		if err != nil {
 			return err
 		}
-		defer warnOfUnknown(s, all.Unknown)
+		defer warnOfPackages(s, all)
 		switch {
 		case len(all.Packages) > 0 || !out.isTable():
 			return out.print(s.stdout(), all, func() *view.Table { return view.PackageList(all.Packages) })
@@ -81,13 +83,19 @@ the packages that a script or a person has installed on a node.`,
 	return c
 }
 
-func warnOfUnknown(s *session, all []api.UnknownPackages) {
-	for _, u := range all {
-		if u.Nodes == "" {
-			s.warn("%s", u.Reason)
-		} else {
-			s.warn("%s. Nodes: %s", u.Reason, u.Nodes)
+// warnOfPackages says where the list of packages does not tell what nodes run.
+func warnOfPackages(s *session, all api.ImagePackages) {
+	warn := func(text, nodes string) {
+		if nodes != "" {
+			text += ". Nodes: " + nodes
 		}
+		s.warn("%s", text)
+	}
+	for _, u := range all.Unknown {
+		warn(u.Reason, u.Nodes)
+	}
+	for _, k := range all.UnusedKernels {
+		warn(fmt.Sprintf("version %.8s has the newer kernel %s installed, but boots %s", k.Version, k.NewerKernel, k.KernVer), k.Nodes)
 	}
 }
 

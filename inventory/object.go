@@ -124,7 +124,7 @@ type OSImage struct {
 // OSImageSettings are the settings of an osimage.
 type OSImageSettings struct {
 	Path            string  `json:"path" text:"path" doc:"image directory (chroot), on the heads that have one"`
-	KernVer         string  `json:"kernver" doc:"version of the kernel; a new osimage gets the newest kernel of the image directory. If you empty it, each build takes the newest kernel"`
+	KernVer         string  `json:"kernver" doc:"version of the kernel that builds take; if it is empty, each build takes the newest kernel of the image directory"`
 	KernOpts        string  `json:"kernopts" words:" " doc:"kernel options"`
 	KernModules     string  `json:"kernmodules" words:"," doc:"kernel modules of the initrd, comma separated; -NAME excludes a module"`
 	DracutModules   string  `json:"dracutmodules" words:"," doc:"dracut modules of the initrd, comma separated; -NAME excludes a module"`
@@ -138,6 +138,8 @@ type OSImageSettings struct {
 	// Documents could set these fields before format 12. Now only rollbacks change the IDs in RolledBack, and Staged has no effect.
 	RolledBack string `json:"withdrawn" words:"," since:"6" hidden:"true"`
 	Staged     bool   `json:"staged" since:"11" hidden:"true"`
+
+	KernVerConfirmed bool `json:"kernver_confirmed" since:"12" doc:"set by Luna together with kernver; without it, kernver is from an earlier release, and the next build empties kernver or asks for a choice"`
 }
 
 // ImageVersion is a built, immutable version of an osimage: the root file system, the kernel and the initrd. A

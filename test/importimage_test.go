@@ -108,8 +108,8 @@ func (s importSite) first(t *testing.T) {
 	digest, err := h1.Command(t.Context(), "skopeo", "inspect", "--tls-verify=false", "--format={{.Digest}}", source).Output()
 	must(t, err)
 	o := s.osimage(t, s.Heads[2])
-	if o.Path != s.tree || o.KernVer != "5.14.0-1" || *o.Source != source || *o.Digest+"\n" != string(digest) ||
-		len(o.Versions) != 1 || o.Versions[0].State != api.VersionBoots || !strings.HasSuffix(out, "\n"+o.Versions[0].ID+"\n") {
+	if o.Path != s.tree || o.KernVer != "" || *o.Source != source || *o.Digest+"\n" != string(digest) ||
+		len(o.Versions) != 1 || o.Versions[0].KernVer != "5.14.0-1" || o.Versions[0].State != api.VersionBoots || !strings.HasSuffix(out, "\n"+o.Versions[0].ID+"\n") {
 		t.Errorf("want the digest %s and one version, got %+v", digest, o)
 	}
 	if _, err := os.Stat(s.tree + "/.dockerenv"); err == nil {
@@ -183,7 +183,7 @@ func (s importSite) again(t *testing.T) {
 	h1, second := s.Heads[0], s.push(t, "2", "5.14.0-2", specialDirectory)
 	s.lchroot(t, h1, "true")
 	luna(t, h1, "osimage", "import", "compute", second, "--no-pack")
-	if o := s.osimage(t, h1); o.KernVer != "5.14.0-2" || len(o.Versions) != 1 || shell(t, s.tree, "ls usr/lib/modules") != "5.14.0-2\n" {
+	if o := s.osimage(t, h1); o.KernVer != "" || len(o.Versions) != 1 || shell(t, s.tree, "ls usr/lib/modules") != "5.14.0-2\n" {
 		t.Errorf("the import has not replaced the tree, or has packed it: %+v", o)
 	}
 	s.lchroot(t, h1, "true") // not a change

@@ -72,7 +72,7 @@ func (i *Images) Build(ctx context.Context, by inventory.Asker, name string, r a
 	file := source.OpenOrigin(o.Path)
 	defer file.Close()
 	from := source.ReadOrigin(o.Path)
-	return p.run(ctx, r, from, func(d origin.Decision) error {
+	return p.run(ctx, by, r, from, func(d origin.Decision) error {
 		p.recordTest(ctx)
 		extendOrigin(file, from, d.Origin, progress)
 		return i.finish(ctx, by, d.Command, progress, api.JobEvent{Version: d.Command.Version.ID})
@@ -110,7 +110,7 @@ func newBuilder(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progr
 	if err := method.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
 		return nil, err
 	}
-	k, err := prepare.Kernel(o.Name, o.Path, o.KernVer)
+	k, err := kernelOfBuild(o)
 	return &builder{
 		Images: i, start: inv, osimage: o, kernel: initrd.Kernel(k), progress: progress,
 		hasKeys: settings.HasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
@@ -120,9 +120,9 @@ func newBuilder(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progr
 }
 
 // run builds the image directory, and calls publish with the decision about the new version. The caller must hold storeMu.
-func (p *builder) run(ctx context.Context, r api.BuildRequest, from origin.Origin, publish func(origin.Decision) error) error {
+func (p *builder) run(ctx context.Context, by inventory.Asker, r api.BuildRequest, from origin.Origin, publish func(origin.Decision) error) error {
 	o, message := p.osimage, p.kernel.Version
-	if newest, err := prepare.Kernel(o.Name, o.Path, ""); err == nil && !sameFlavour(newest.Version, p.kernel.Version) {
+	if newest, err := prepare.Kernel(o.Name, o.Path, ""); err == nil && !initrd.SameFlavour(newest.Version, p.kernel.Version) {
 		message += fmt.Sprintf(", as set; the image directory also has %[2]s: luna osimage set %[1]s kernver=%[2]s", o.Name, newest.Version)
 	}
 	p.progress(api.JobEvent{Phase: "kernel", Message: message})
@@ -166,6 +166,9 @@ func (p *builder) run(ctx context.Context, r api.BuildRequest, from origin.Origi
 	}
 	if err == nil {
 		err = d.Command.CheckFollows(p.mesh.View()) // before the announcement; the state machine checks again
+	}
+	if err == nil {
+		err = p.releaseKernel(ctx, by)
 	}
 	if err == nil {
 		if d.Warning != "" {

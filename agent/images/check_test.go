@@ -56,10 +56,10 @@ func TestWarningOfNewerKernel(t *testing.T) {
 			p.kernel.Version = test.selected
 			p.warnOfNewerKernel()
 			got := strings.Join(p.warnings, "\n")
-			if test.newer == "" && got != "" || test.newer != "" && !strings.Contains(got, "'luna osimage set compute kernver="+test.newer+"'") {
+			if test.newer == "" && got != "" || test.newer != "" && !strings.Contains(got, "the newer kernel "+test.newer+",") {
 				t.Errorf("got the warning %q, want the kernel %q", got, test.newer)
 			}
-			if strings.Contains(got, "empty kernver") != test.isDefault {
+			if strings.Contains(got, "'luna osimage set compute kernver='") != test.isDefault {
 				t.Errorf("wrong advice about an empty kernver: %q", got)
 			}
 		})

@@ -40,7 +40,7 @@ func (i *Images) DiffVersions(ctx context.Context, name, fromID, toID string, wi
 }
 
 func comparedVersion(v *inventory.ImageVersion) api.ComparedVersion {
-	return api.ComparedVersion{ID: v.ID, Created: v.Created, KernVer: v.KernVer, Comment: v.Comment}
+	return api.ComparedVersion{ID: v.ID, Created: v.Created, KernVer: v.KernVer, NewerKernel: newerKernel(v), Comment: v.Comment}
 }
 
 // changedPackages compares the versions of each name and architecture. The lists must be sorted.

@@ -27,14 +27,17 @@ func (i *Images) Packages(ctx context.Context, name, pattern string) (api.ImageP
 	if _, err := path.Match(glob, ""); err != nil {
 		return api.ImagePackages{}, inventory.Errorf(inventory.KindInvalid, "osimage", name, "'%.100s' is not a valid pattern: use *, ? and [...] as in a shell", pattern)
 	}
-	answer := api.ImagePackages{Packages: []api.PackageUse{}, Unknown: []api.UnknownPackages{}}
+	answer := api.ImagePackages{Packages: []api.PackageUse{}, Unknown: []api.UnknownPackages{}, UnusedKernels: []api.UnusedKernel{}}
 	uses := history.Uses(inv, inv.Nodes()) // a node keeps its version after a change of its group
 	versionsWith := map[pkglist.Package][]string{}
 	var order []pkglist.Package
 	for _, v := range inv.SortedVersions(o.ID) {
+		nodes := slices.Concat(uses[v.ID].Running, uses[v.ID].Restored)
+		if newer := newerKernel(v); newer != "" {
+			answer.UnusedKernels = append(answer.UnusedKernels, api.UnusedKernel{Version: v.ID, KernVer: v.KernVer, NewerKernel: newer, Nodes: hostlist.Compress(nodes)})
+		}
 		list, err := i.packagesOf(ctx, v)
 		if err != nil {
-			nodes := slices.Concat(uses[v.ID].Running, uses[v.ID].Restored)
 			answer.Unknown = append(answer.Unknown, api.UnknownPackages{Version: v.ID, Reason: err.Error(), Nodes: hostlist.Compress(nodes)})
 		}
 		for _, p := range list {

@@ -119,7 +119,6 @@ func (j *imageDirJob) importFrom(ctx context.Context, from oci.Source, r api.Imp
 	if err != nil {
 		return last, err
 	}
-	settings.KernVer = j.kernel("")
 	change, o, err := j.plan(ctx, settings)
 	if err != nil {
 		return last, err
@@ -158,7 +157,7 @@ func (j *imageDirJob) buildAndCommit(ctx context.Context, inv *inventory.Invento
 		return last, context.Cause(ctx)
 	}
 	defer j.unlockStore()
-	err = p.run(ctx, api.BuildRequest{Test: test}, from, func(d origin.Decision) error {
+	err = p.run(ctx, j.by, api.BuildRequest{Test: test}, from, func(d origin.Decision) error {
 		last, err = j.commit(ctx, d.Origin, change, d.Command)
 		p.recordTest(ctx)
 		last.Version = d.Command.Version.ID

@@ -175,18 +175,6 @@ func (j *imageDirJob) meter(phase string) func(done, total int64) {
 	return func(done, total int64) { j.progress(api.JobEvent{Phase: phase, Done: done, Total: total}) }
 }
 
-// kernel returns the kernel version for the draft: the version of the osimage if the draft has it, else the given version or
-// the newest one. The result is "" if the setting stays, as an empty one does.
-func (j *imageDirJob) kernel(otherwise string) string {
-	if j.before != nil {
-		if _, err := prepare.Kernel(j.name, j.Draft, j.before.KernVer); err == nil {
-			return ""
-		}
-	}
-	k, _ := prepare.Kernel(j.name, j.Draft, otherwise) // the build reports a missing kernel
-	return k.Version
-}
-
 // commit makes the draft the image directory, and proposes the commands that are not nil. If one is refused, the old image directory and the old
 // settings return. If the outcome is unknown, the new image directory stays. commit returns the last event of the job.
 func (j *imageDirJob) commit(ctx context.Context, origin origin.Origin, settings, publish inventory.Command) (api.JobEvent, error) {
@@ -227,8 +215,8 @@ func (j *imageDirJob) commit(ctx context.Context, origin origin.Origin, settings
 func (j *imageDirJob) revert(ctx context.Context) error {
 	patch, mode := inventory.Patch[inventory.OSImageSettings]{}, inventory.ModeAbsent
 	if o := j.before; o != nil {
-		old := inventory.OSImageSettings{Path: o.Path, KernVer: o.KernVer, Source: o.Source, Digest: o.Digest}
-		patch, mode = inventory.Given(old, "kernver", "source", "digest"), inventory.ModeChange
+		old := inventory.OSImageSettings{Path: o.Path, Source: o.Source, Digest: o.Digest}
+		patch, mode = inventory.Given(old, "source", "digest"), inventory.ModeChange
 	}
 	document, err := inventory.Edit([]string{j.name}, patch, false)
 	if err != nil {

@@ -110,7 +110,7 @@ func (j *imageDirJob) unpack(ctx context.Context, v *inventory.ImageVersion, r a
 		lost := plural.Count(int(s.LostXattrs), "capability, ACL or other attribute", "capabilities, ACLs or other attributes")
 		return last, fmt.Errorf("the file system of '%s' cannot store %s: choose a directory on a local file system with --path", j.path, lost)
 	}
-	change, _, err := j.plan(ctx, inventory.OSImageSettings{KernVer: j.kernel(v.KernVer)})
+	change, _, err := j.plan(ctx, inventory.OSImageSettings{})
 	if err != nil {
 		return last, err
 	}

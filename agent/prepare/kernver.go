@@ -15,6 +15,63 @@ import (
 // imageDirTimeout limits the time for which the status waits for image directories, which can be on a file server that does not answer.
 const imageDirTimeout = time.Second
 
+// formatConfirmed is the first format with the field kernver_confirmed.
+const formatConfirmed = 12
+
+// confirmKernel returns the patch of an osimage in a document, with the record of whether somebody has chosen its kernver.
+// An unconfirmed kernver reaches only a new osimage, whose first build settles it. So an export in git pins no kernel again.
+func confirmKernel(inv *inventory.Inventory, d inventory.Document, name string) inventory.Patch[inventory.OSImageSettings] {
+	p := d.OSImages[name]
+	_, exists := inv.OSImage(name)
+	if p.Value.KernVer == anyKernel {
+		p.Value.KernVer = ""
+	}
+	switch unconfirmed := isUnconfirmed(d, name); {
+	case unconfirmed && !exists:
+		return p
+	case unconfirmed && p.Value.KernVer == "":
+		return p.Drop("kernver_confirmed")
+	case unconfirmed:
+		return p.Drop("kernver", "kernver_confirmed")
+	case inv.Format() >= formatConfirmed && (p.Has("kernver") || !exists):
+		return p.Or(inventory.Given(inventory.OSImageSettings{KernVerConfirmed: true}))
+	}
+	return p
+}
+
+// isUnconfirmed reports whether a document has the kernver of an osimage from an earlier release, which has stored one without being asked.
+func isUnconfirmed(d inventory.Document, name string) bool {
+	p := d.OSImages[name]
+	if p.Has("kernver_confirmed") {
+		return p.Has("kernver") && !p.Value.KernVerConfirmed
+	}
+	for field := range strings.FieldsSeq("path kernver kernopts kernmodules dracutmodules grab_exclude_list grab_filesystems comment") {
+		if !p.Has(field) {
+			return false // each export has these fields
+		}
+	}
+	// So can a task of Ansible. Exports have had the digest since format 8, and older ones have the cluster.
+	return p.Has("digest") || d.Cluster != nil
+}
+
+// IgnoredKernels returns a warning for each kernver that Prepare takes out of a command, if the osimage has another one.
+func IgnoredKernels(c inventory.Command, inv *inventory.Inventory) (all []string) {
+	a, _ := c.(inventory.Apply)
+	if a.Mode == inventory.ModeDelete || a.Mode == inventory.ModeAbsent {
+		return nil
+	}
+	for _, name := range a.Document.OSImages.Names() {
+		o, exists := inv.OSImage(name)
+		given := a.Document.OSImages[name].Value.KernVer
+		differs := exists && given != "" && given != anyKernel && given != o.KernVer
+		if differs && isUnconfirmed(a.Document, name) {
+			all = append(all, fmt.Sprintf("the kernver %s of osimage '%s' is ignored, because it is from the export of an earlier release. "+
+				"Export again, or write 'kernver_confirmed: true' beside it to choose this kernel", given, name))
+		}
+	}
+	return all
+}
+
 // KernelNotices returns a warning for each new kernver that is missing in the local image directory of its osimage.
 func KernelNotices(c inventory.Command, before, _ *inventory.Inventory) (all []string, err error) {
 	a, _ := c.(inventory.Apply)

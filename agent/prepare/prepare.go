@@ -1,5 +1,5 @@
-// Package prepare completes a command from the local machine: the kernel in an image directory, the host name, and the full
-// IDs of versions. It refuses directories and users that the machine lacks. Package checks then examines the result of the command.
+// Package prepare completes a command from the local machine: the choice of a kernel, the host name, and the full
+// IDs of versions. It refuses directories, kernels and users that the machine lacks. Package checks then examines the result of the command.
 package prepare
 
 import (
@@ -55,7 +55,7 @@ func (k *Preparer) Prepare(_ context.Context, c inventory.Command) (inventory.Co
 		}
 	}
 	for _, name := range a.Document.OSImages.Names() {
-		p, err := k.osimage(name, a.Document.OSImages[name], a.Mode)
+		p, err := k.osimage(name, confirmKernel(k.machine.View(), a.Document, name), a.Mode)
 		if err != nil {
 			return c, err
 		}
@@ -83,11 +83,9 @@ func (k *Preparer) osimage(name string, p inventory.Patch[inventory.OSImageSetti
 		p = p.Drop(field)
 	}
 	if mode == inventory.ModeAdd && p.Has("path") {
-		kernel, err := Kernel(name, p.Value.Path, p.Value.KernVer)
-		if err != nil {
+		if _, err := Kernel(name, p.Value.Path, p.Value.KernVer); err != nil {
 			return p, err
 		}
-		p = p.Drop("kernver").Or(inventory.Given(inventory.OSImageSettings{KernVer: kernel.Version}))
 	}
 	if _, exists := k.machine.View().OSImage(name); !exists {
 		p = p.Or(inventory.Given(inventory.OSImageSettings{GrabExcludeList: source.DefaultGrabExclude}))

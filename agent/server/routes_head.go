@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"github.com/clustervision/luna/agent/images"
 	"github.com/clustervision/luna/api"
 )
 
@@ -84,9 +85,10 @@ func (s *Server) headRoutes() {
 	job(s, api.RoleAdmin, "/v1/heads/{name}/leave", "Drain this head and remove it", s.Lifecycle.Leave)
 }
 
-// status returns the state of the cluster, with advice about the image directories on the local head.
+// status returns the state of the cluster, with advice about kernels. It includes the image directories on the local head.
 func (s *Server) status(ctx context.Context) (api.ClusterStatus, error) {
 	status, err := s.Reporter.Status(ctx)
 	status.Advice = append(status.Advice, s.Preparer.MissingKernels(ctx)...)
+	status.Advice = append(status.Advice, images.UnusedKernels(s.Mesh.View())...)
 	return status, err
 }

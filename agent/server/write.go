@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/prepare"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/checks"
 	"github.com/clustervision/luna/inventory"
@@ -90,6 +91,7 @@ func (s *Server) commit(ctx context.Context, c inventory.Command) (inventory.Res
 
 // write applies a command, or returns the expected changes if the request is a dry run.
 func (s *Server) write(ctx context.Context, c inventory.Command) (*api.Written, error) {
+	ignored := prepare.IgnoredKernels(c, s.Mesh.View())
 	c, err := s.Prepare(ctx, c)
 	if err != nil {
 		return nil, err
@@ -117,6 +119,10 @@ func (s *Server) write(ctx context.Context, c inventory.Command) (*api.Written, 
 	}
 	if out.Names = added; added != nil && r.Value != nil {
 		err = json.Unmarshal(r.Value, &out.Names) // an automatic name
+	}
+	out.Warnings = append(out.Warnings, ignored...)
+	if isDryRun(ctx) { // luna apply ends after a dry run without changes, and prints only its notice
+		out.Notice = strings.TrimSpace(strings.Join(append(ignored, out.Notice), "\n"))
 	}
 	out.Undoable = out.Undoable && caller(ctx).Role >= api.RoleAdmin // an undo needs the role admin
 	if out.Entry != 0 || len(out.Changes) > 0 {

@@ -20,6 +20,11 @@ func WriteVersionDiff(w io.Writer, d api.VersionDiff, all bool) error {
 	if d.From.KernVer != d.To.KernVer {
 		text += terminal.SingleLine(fmt.Sprintf("The kernel changes from %s to %s.", d.From.KernVer, d.To.KernVer)) + "\n"
 	}
+	for _, v := range []api.ComparedVersion{d.From, d.To} {
+		if v.NewerKernel != "" {
+			text += terminal.SingleLine(fmt.Sprintf("Version %s has the newer kernel %s installed, but boots %s.", shortID(v.ID), v.NewerKernel, v.KernVer)) + "\n"
+		}
+	}
 	if d.Packages != nil {
 		text += diffSection(len(d.Packages), "package", packageChanges(d.Packages))
 	}

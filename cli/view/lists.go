@@ -53,7 +53,7 @@ var GroupList = List([]string{"Name", "Nodes", "Osimage", "Netboot", "Interfaces
 // OSImageList returns the plain form of luna osimage list.
 var OSImageList = List([]string{"Name", "Version", "Kernel", "Path"}, func(o api.OSImage) []any {
 	v, _ := bootVersion(o)
-	return []any{o.Name, shortID(v.ID), o.KernVer, o.Path}
+	return []any{o.Name, shortID(v.ID), cmp.Or(v.KernVer, o.KernVer), o.Path}
 })
 
 func bootVersion(o api.OSImage) (api.Version, bool) {

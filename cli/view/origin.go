@@ -65,7 +65,7 @@ func (o *Origins) addFields(prefix, object, from string, of any, except ...strin
 	defaults := JSONFields(inventory.DefaultsOf(object))
 	for _, f := range inventory.FieldsOf(object) {
 		v := values[f.Name]
-		if f.Kind() == "object" || slices.Contains(except, f.Name) {
+		if f.Kind() == "object" || isBookkeeping(f) || slices.Contains(except, f.Name) {
 			continue
 		}
 		isSet := fmt.Sprint(v) != fmt.Sprint(defaults[f.Name]) && !slices.Contains([]any{nil, ""}, v)

@@ -36,7 +36,7 @@ func TestSettingsAreComplete(t *testing.T) {
 		}
 		text := Settings(object, values).plainText(0)
 		for _, f := range inventory.FieldsOf(object) {
-			if isShown := strings.Contains(text, "<"+f.Name+">"); isShown != HasEffect(f) {
+			if isShown := strings.Contains(text, "<"+f.Name+">"); isShown != (HasEffect(f) && !isBookkeeping(f)) {
 				t.Errorf("%s show prints %s: %t", object, f.Name, isShown)
 			}
 		}

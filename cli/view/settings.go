@@ -18,6 +18,9 @@ import (
 // HasEffect reports whether a field does anything. The others exist for the scripts of Luna 1.2.
 func HasEffect(f inventory.Field) bool { return !withoutEffect()[f.Name] }
 
+// isBookkeeping reports whether Luna maintains a field for itself. Only documents and JSON have such a field.
+func isBookkeeping(f inventory.Field) bool { return f.Name == "kernver_confirmed" }
+
 // withoutEffect has the names of the fields with the tag effect:"none". Luna 1.2 had such fields only in these two types.
 var withoutEffect = sync.OnceValue(func() map[string]bool {
 	names := map[string]bool{}
@@ -46,7 +49,7 @@ func (t *Table) addFields(object, prefix string, values map[string]any) {
 		entries, isMap := v.(map[string]any)
 		isUnsetNumber := v == 0.0 && !f.Optional()
 		switch {
-		case !HasEffect(f), isUnsetNumber:
+		case !HasEffect(f), isBookkeeping(f), isUnsetNumber:
 		case isMap:
 			t.addEntries(f.Name, entries)
 		case f.Text == "long":

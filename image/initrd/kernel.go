@@ -107,6 +107,34 @@ func compareKernels(a, b Kernel) int {
 	)
 }
 
+// Update returns the newest update of a kernel among the versions, or "". A kernel of another flavour is no update.
+func Update(kernel string, versions []string) string {
+	newest := kernel
+	for _, v := range versions {
+		if SameFlavour(v, kernel) && compareRuns(versionRuns(v), versionRuns(newest)) > 0 {
+			newest = v
+		}
+	}
+	if newest == kernel {
+		return ""
+	}
+	return newest
+}
+
+var (
+	// notFlavour matches the words that come and go with updates: 6.12.9+deb13-amd64 follows 6.1.0-9-amd64.
+	notFlavour  = regexp.MustCompile(`\b(deb|bpo|rc)[0-9u]*\b`)
+	flavourWord = regexp.MustCompile(`[0-9]+k\b|[a-zA-Z]+`)
+)
+
+// SameFlavour compares the words of two kernel versions, such as cloud, rt, debug, generic or 64k.
+func SameFlavour(a, b string) bool {
+	words := func(version string) []string {
+		return flavourWord.FindAllString(notFlavour.ReplaceAllString(version, ""), -1)
+	}
+	return slices.Equal(words(a), words(b))
+}
+
 // regularWords are the words, without digits, in the versions of regular kernels.
 var regularWords = []string{
 	"x", "amd", "arm", "aarch", "ppc", "powerpc", "le", "riscv", // architectures: x86_64, ppc64le

@@ -134,7 +134,7 @@ func (c cluster) build(t *testing.T) (kernel string) {
 	}
 	var image api.OSImage
 	must(t, c.site.Heads[0].JSON(t.Context(), &image, "osimage", "show", "compute"))
-	return image.KernVer
+	return image.Versions[0].KernVer
 }
 
 func (c cluster) testImage(t *testing.T, b boot) {

@@ -57,21 +57,21 @@ func TestKernelUpdate(t *testing.T) {
 	sitetest.Luna(t, s, "osimage", "clone", c.name, careless.name, "--path", careless.tree)
 
 	c.runAfter(lendKey, install)
-	c.expect(c.run("luna osimage build compute"), ofKernel)
+	c.expect(c.run("luna osimage set compute kernver="+old+"; luna osimage build compute; luna osimage set compute kernver="), ofKernel)
 	newest := c.run("ls /opt/luna/os/compute/lib/modules | sort -V | tail -1")
 	if newest == old {
 		t.Fatalf("the mirror has no newer kernel than %s", old)
 	}
-	c.expect(c.runAfter(lendKey, strings.ReplaceAll(finish, "VERSION", newest))) // the test of an image also checks the running kernel
+	c.expect(c.runAfter(lendKey, finish)) // the test of an image also checks the running kernel
 	c.run("luna osimage unpack compute && test ! -s /opt/luna/os/compute/var/lib/dkms/mok.key")
 	if kernel, now := c.kernel(), c.signer(); kernel != newest || now != signer {
 		t.Errorf("the version has the kernel %s and the signer %s, want %s and %s", kernel, now, newest, signer)
 	}
 
-	careless.run("luna osimage set compute kernver=; luna osimage shell compute apt-get install -y linux-image-amd64")
-	careless.expect(careless.run("luna osimage build compute"), ofDriver)
+	careless.run("luna osimage shell compute apt-get install -y linux-image-amd64")
+	careless.lacksDriver()
 	careless.run("luna osimage shell compute env DEBIAN_FRONTEND=noninteractive apt-get purge -y linux-image-" + old + " linux-headers-" + old)
-	careless.expect(careless.run("luna osimage build compute"), ofDriver)
+	careless.lacksDriver()
 	careless.run(install + "luna osimage shell compute dkms autoinstall -k " + newest)
 	careless.expect(careless.run("luna osimage build compute"))
 	if now := careless.signer(); now != "" {
@@ -133,10 +133,18 @@ func (i image) signer() string {
 	return i.run("luna osimage shell compute modinfo -F sig_key acpi_call 2>/dev/null")
 }
 
+// lacksDriver verifies that a build is refused for the driver.
+func (i image) lacksDriver() {
+	i.Helper()
+	if out := i.run("! luna osimage build compute"); !strings.Contains(out, ofDriver) {
+		i.Errorf("the refusal lacks %q", ofDriver)
+	}
+}
+
 // expect verifies that a build has given the wanted warnings once, and no other warning about kernels, drivers or keys.
 func (i image) expect(output string, wanted ...string) {
 	i.Helper()
-	for _, warning := range []string{ofKernel, ofDriver, ofVendor, ofKey} {
+	for _, warning := range []string{ofKernel, ofVendor, ofKey} {
 		got, want := strings.Count(output, "warning: "+warning), strings.Count(strings.Join(wanted, "\n"), warning)
 		if got != want {
 			i.Errorf("the build has warned %d times of %q, want %d", got, warning, want)

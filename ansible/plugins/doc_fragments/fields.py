@@ -151,7 +151,7 @@ options:
     description: "Image directory (chroot), on the heads that have one."
     type: str
   kernver:
-    description: "Version of the kernel; a new osimage gets the newest kernel of the image directory. If you empty it, each build takes the newest kernel."
+    description: "Version of the kernel that builds take; if it is empty, each build takes the newest kernel of the image directory."
     type: str
   kernopts:
     description: "Kernel options."
@@ -185,6 +185,9 @@ options:
     type: str
   staged:
     description: "Nodes boot a new version only after a canary of their group has returned healthy with it, or after luna osimage promote."
+    type: bool
+  kernver_confirmed:
+    description: "Set by Luna together with kernver; without it, kernver is from an earlier release, and the next build empties kernver or asks for a choice."
     type: bool
 """
 

@@ -73,6 +73,7 @@ FIELDS = {
         "digest": ("str", True, False),
         "withdrawn": ("str", False, False),
         "staged": ("bool", False, False),
+        "kernver_confirmed": ("bool", False, False),
     },
     "bmcsetup": {
         "user": ("str", False, False),

@@ -203,7 +203,7 @@ class Task:
         Interfaces of a group and connections of an otherdev are deleted if the fields do not contain them.
         """
         document = ("POST", "/v1/document?mode=replace", {"luna": 1, PLURALS[self.noun]: {self.name: fields}})
-        if self.get() is None:  # the head completes a new object, for example with the kernel of the tree
+        if self.get() is None:  # the head checks a new object, for example that the tree has a kernel
             self.write("POST", url("/v1/" + PLURALS[self.noun] + "/%s", self.name), fields, repeat=document)
         else:
             self.write(*document)

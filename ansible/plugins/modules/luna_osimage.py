@@ -199,7 +199,7 @@ object:
       type: str
       sample: /opt/luna/os/compute
     kernver:
-      description: Version of the kernel.
+      description: Version of the kernel that somebody has chosen. Empty if each build takes the newest kernel.
       type: str
       sample: 5.14.0-362.el9.x86_64
     kernopts:
