@@ -44,7 +44,7 @@ func (r *rollout) readFailures(ctx context.Context, failed []*node) {
 func causeOf(n *node) string {
 	switch s := n.afterwards; {
 	case s.Damaged:
-		return "the version was not new to the node, so suspect its settings. Every node that boots gets them until you correct them"
+		return "the version was not new to the node, so suspect the changed settings. Every node that boots gets them until you correct them"
 	case n.api.State.Maintenance != "", s.Failure == "":
 		return ""
 	}

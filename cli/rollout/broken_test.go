@@ -37,7 +37,7 @@ func (w *world) unplug(h *host) {
 
 func (w *world) expectWarnings(count int) {
 	w.t.Helper()
-	if warnings := canary.NewView(w.machine.View(), time.Now()).Warnings(); len(warnings) != count {
+	if warnings := canary.NewView(w.machine.View(), time.Now(), nil).Warnings(); len(warnings) != count {
 		w.t.Errorf("the status has %d warnings instead of %d: %v", len(warnings), count, warnings)
 	}
 }
@@ -65,7 +65,7 @@ var brokenStories = map[string]func(w *world){
 		w.hang(w.hosts[0])
 		w.build("")
 		w.expect("n1", with(""), "n1 reset", "failed .*; n1 failed, and the limit of failures is 0")
-		w.expectText("was not healthy before.*`luna node set n1 maintenance=broken`")
+		w.expectText("does not count against the change.*`luna node set n1 maintenance=broken`")
 		w.expectWarnings(0)
 		w.expectCanaries("n[2-3]", with(""), "n2")
 	},
@@ -120,23 +120,20 @@ var brokenStories = map[string]func(w *world){
 		w.expectWarnings(1)
 	},
 	"a repaired machine gets the draft for which it is the canary": func(w *world) {
-		w.stage()
 		w.hang(w.hosts[0])
 		w.locked(func() { w.hosts[0].isDefective = false })
-		w.build("")
-		w.expectCanaries("n1", with(""), "n1")
+		w.draft("")
+		w.expectCanaries("n1", w.trying(""), "n1")
 		if w.hosts[0].version != w.versions[1] {
 			w.t.Errorf("n1 runs version %s", w.hosts[0].version)
 		}
 	},
-	"the advice takes a broken machine back from a draft": func(w *world) {
-		w.stage()
+	"the test of a repair tries no draft": func(w *world) {
 		w.hang(w.hosts[0])
-		w.build("")
-		w.expect("n1", with(""), "n1 reset", "failed .*")
-		if option := canary.SpareDrafts(w.machine.View(), []string{"n1"}); option != " --promoted" {
-			w.t.Errorf("the option is %q", option)
-		}
+		w.locked(func() { w.hosts[0].isDefective = false })
+		w.draft("")
+		w.expect("n1", with(""), "n1 reset", "redeployed")
+		w.expectBoots(1, 1, 1)
 	},
 	"a node in maintenance obeys only its own name": func(w *world) {
 		w.setMaintenance("n1", "ticket 4712")
@@ -189,14 +186,13 @@ var brokenStories = map[string]func(w *world){
 		w.expect("*", with("overrule"), "n1 reset, n2 reboot, n3 reboot", n1FailsAlone)
 		w.expectWarnings(0)
 	},
-	"a suspected machine blocks nothing in its maintenance": func(w *world) {
-		w.build("")
-		w.powerOn(w.hosts[1])
+	"a failed canary in maintenance needs an overrule": func(w *world) {
+		w.draft("")
 		w.hosts[0].isDefective = true
-		w.expect("n1,n3", with(""), "n1 reboot", "failed .* pending; the canary n1 has failed")
-		w.expectText("suspect the machine.*`luna node set n1 maintenance=broken`")
+		w.expect("%cpu", with(""), "n1 reboot", cpuFails)
 		w.setMaintenance("n1", "broken")
-		w.expectCanaries("n1,n3", with(""), "n3")
+		w.expect("%cpu", with(""), "", "skipped pending "+n1Stops)
+		w.expect("%cpu", with("overrule"), "n2 reboot, n3 reboot", "skipped redeployed redeployed")
 	},
 	"a newcomer that fails with the proven settings of a group blocks nobody": func(w *world) {
 		w.apply(`{"nodes": {"n2": {"group": "gpu"}, "n3": {"group": "gpu"}}}`)
@@ -249,7 +245,7 @@ func TestThreeFailuresInTheLastBatch(t *testing.T) {
 		}
 		tolerant := with("")
 		tolerant.MaxFailures = 9
-		const verdict = `n\[2-4\] failed, so the change itself counts as failed; luna osimage rollback compute; .*`
+		const verdict = `n\[2-4\] failed, so the change itself counts as failed; group 'cpu' now has version 0*1 in place of 0*2; luna node redeploy n\[1-4\]`
 		w.expect("*", tolerant, "n1 reboot, n2 reboot, n3 reboot, n4 reboot", "redeployed failed .*; "+verdict)
 	})
 }

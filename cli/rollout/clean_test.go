@@ -222,7 +222,7 @@ var cleanStories = map[string]func(ctx context.Context, s *stoppable, o Options)
 		s.stopTime = 4 * time.Minute
 		s.expect(ctx, "n1", o, "0 n1 reboot", "redeployed reboot")
 		s.stopTime = forever
-		s.expect(ctx, "n2", o, "0 n2 reboot", "failed reboot not back .* within 5m0s, and cannot be reset: the node has no BMC .*only this machine.*")
+		s.expect(ctx, "n2", o, "0 n2 reboot", "failed reboot not back .* within 5m0s, and cannot be reset: the node has no BMC .*does not count against the change.*")
 		s.noKey = true
 		s.expect(ctx, "n3", o, "", "missed SSH: no SSH key; BMC: the node has no BMC")
 	},

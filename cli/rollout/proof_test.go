@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
 )
@@ -121,21 +120,15 @@ var stories = map[string]func(w *world){
 		slurm.Accepted = func(context.Context, string) error { return nil }
 		w.expect("*", slurm, "n1 reboot, n2 reboot, n3 reboot", "redeployed redeployed redeployed")
 	},
-	"a power failure does not spread a failed version": func(w *world) {
-		w.advice = "luna osimage rollback compute"
-		w.build("sshd")
-		w.powerOn(w.hosts[2])
-		w.expect("n1", with(""), "n1 reboot", "failed .*")
-		w.expect("n3", with(""), "n3 button", "redeployed")
-		w.expectText("this is the last good version")
-		w.powerOn(w.hosts...)
-		if !w.hosts[1].isHealthy() || !w.hosts[2].isHealthy() {
-			w.t.Errorf("n2 and n3 have the versions %s and %s", w.hosts[1].version, w.hosts[2].version)
-		}
-		w.expect("n[2-3]", with(""), "", "pending "+n1Stops+"; "+w.advice)
+	"a power failure does not spread a failed draft": func(w *world) {
+		w.draft("sshd")
+		w.expect("%cpu", with(""), "n1 reboot", cpuFails)
+		w.reset(false, w.hosts...)
+		time.Sleep(time.Minute)
+		w.expect("*", with(""), "", "current current current")
 		w.expectText("warning: version .* has failed on n1")
 	},
-	"a healthy canary tries again before a node goes back": func(w *world) {
+	"a canary that has come back late tries again": func(w *world) {
 		w.build("")
 		tooShort := with("")
 		tooShort.Timeout = 8 * time.Second
@@ -143,11 +136,8 @@ var stories = map[string]func(w *world){
 		time.Sleep(time.Minute)
 		w.expect("n1", with(""), "", "current")
 		w.expectText("counts as failed until this canary has restarted")
-		w.apply(`{"nodes": {"n2": {"version": "` + w.hosts[0].version + `"}}}`)
-		w.powerOn(w.hosts[1])
-		w.apply(`{"nodes": {"n2": {"version": null}}}`)
-		w.expect("n2", with("overrule dry-run"), "", "current")
-		w.expect("n[1-2]", with(""), "n1 reboot", "redeployed current")
+		w.expect("n[1-2]", with(""), "n1 reboot, n2 reboot", "redeployed redeployed")
+		w.expectWarnings(0)
 	},
 	"a refused connection is no missing route": func(w *world) {
 		w.expectCanaries("*", with("force"), "n1")
@@ -156,7 +146,6 @@ var stories = map[string]func(w *world){
 		w.expect("n[2-3]", with(""), "", "failed .*SSH server.* failed .*")
 	},
 	"a lockout of all nodes is no missing key": func(w *world) {
-		w.advice = "luna osimage rollback compute"
 		w.expectCanaries("*", with("force"), "n1")
 		w.build("login")
 		w.powerOn(w.hosts...)
@@ -164,7 +153,6 @@ var stories = map[string]func(w *world){
 		w.expectText("If it is at fault, roll it back")
 		w.expect("*", with("force"), "", "busy busy busy")
 		w.expect("*", with("force kill-jobs"), "n1 button", "failed .* pending pending; n1 failed, and the limit of failures is 0")
-		w.expectText("If other nodes with this version have the same fault, run `" + w.advice)
 	},
 	"a reset by hand does not prove a kexec": func(w *world) {
 		w.build("kexec")
@@ -215,11 +203,11 @@ var stories = map[string]func(w *world){
 		w.hosts[2].isDefective = true
 		w.build("")
 		w.expect("*", with(""), "n1 reboot, n2 reboot, n3 reboot", "redeployed redeployed failed .*the limit of failures is 0")
-		w.expectText("^2 other nodes run this version, so suspect the machine.*maintenance=")
+		w.expectText("^the failure does not count against the change.*maintenance=")
 		w.build("")
 		w.powerOn(w.hosts[:2]...)
 		w.expect("*", with(""), "n3 button", "current current failed .*the limit of failures is 0")
-		w.expectText("^2 other nodes run this version, so suspect the machine")
+		w.expectText("^the failure does not count against the change")
 		w.expectCanaries("n[1-2]", with("force"), "n1")
 	},
 	"Ctrl-C does not forget a failing check": func(w *world) {
@@ -281,7 +269,7 @@ var stories = map[string]func(w *world){
 		w.build("kexec")
 		w.expect("n1", with(""), "n1 reboot", "redeployed")
 		p := w.newProcess()
-		nodes, _ := p.Deployments(w.t.Context(), "n2", false, inventory.Aim{})
+		nodes, _ := p.Deployments(w.t.Context(), "n2", false, nil)
 		wish := canary.TurnWish{Node: "n2", System: nodes[0].Standing.System, Reported: nodes[0].State.Reported, Restart: true}
 		answer, err := p.Turns(w.t.Context(), canary.TurnRequest{Rollout: "0123456789abcdef", Canaries: 1, Kexec: true, Wishes: []canary.TurnWish{wish}})
 		if err != nil || len(answer.Turns) != 1 || answer.Turns[0].Kexec {
@@ -291,9 +279,9 @@ var stories = map[string]func(w *world){
 	"a failure survives a rollback and the deletion of the canary": func(w *world) {
 		w.build("init")
 		w.expect("*", with(""), "n1 reboot", n1Fails)
-		w.withdraw(w.versions[1])
+		w.rollBack()
 		w.expect("*", with(""), "n1 button", "redeployed current current")
-		w.withdraw("")
+		w.promote(w.versions[1])
 		w.expect("n2", with(""), "", n1Stops)
 		w.remove("node", "n1")
 		w.expect("n2", with(""), "", n1Stops)

@@ -17,7 +17,7 @@ import (
 // redeploy runs a rollout on a site whose heads remember the earlier rollouts.
 func redeploy(ctx context.Context, s *site, selection string, o Options, progress func(string)) (Report, error) {
 	if s.records == nil {
-		all, err := s.Deployments(ctx, "all", false, inventory.Aim{})
+		all, err := s.Deployments(ctx, "all", false, nil)
 		if err != nil {
 			return Report{}, err
 		}
@@ -54,8 +54,8 @@ func withOwnRecords(c Cluster, selected []api.Deployment) *ownRecords {
 }
 
 // Deployments implements Cluster.
-func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]api.Deployment, error) {
-	all, err := o.Cluster.Deployments(ctx, nodes, kexec, aim)
+func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool, drafts canary.Drafts) ([]api.Deployment, error) {
+	all, err := o.Cluster.Deployments(ctx, nodes, kexec, drafts)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.ledger.Now = time.Now()
@@ -63,14 +63,15 @@ func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool, 
 		s := d.State
 		f := canary.Facts{
 			ID: o.facts[s.Name].ID, State: s, Target: inventory.System{Version: d.Target}, Local: d.LocalBoot,
-			Exact: !s.Outdated || state.IsInFirmware(s),
+			Upgrades: s.Version != d.Target && d.Target != "old",
+			Exact:    !s.Outdated || state.IsInFirmware(s),
 		}
 		o.facts[s.Name] = f
 		all[i].Standing = o.ledger.Standing(f, o.peers[d.Target])
 		all[i].Standing.Format = inventory.FormatVersion
 		runsWanted := s.Version == d.Target && s.Up
 		mayBeCanary := s.State == state.Booting || state.IsTrying(s, d.Target) || runsWanted // of an earlier command
-		if !all[i].Standing.Known {
+		if all[i].Standing.State == canary.Fresh {
 			all[i].Standing.Damaged = mayBeCanary
 		}
 	}
@@ -86,7 +87,7 @@ func (o *ownRecords) Turns(ctx context.Context, r canary.TurnRequest) (canary.Tu
 		}
 	}
 	if ended != nil {
-		if _, err := o.Deployments(ctx, hostlist.Compress(ended), false, inventory.Aim{}); err != nil {
+		if _, err := o.Deployments(ctx, hostlist.Compress(ended), false, nil); err != nil {
 			return canary.Turns{}, err
 		}
 	}
@@ -99,10 +100,10 @@ func (o *ownRecords) Turns(ctx context.Context, r canary.TurnRequest) (canary.Tu
 // An old head holds back the format of the cluster, and so the records that the other heads send.
 func TestClusterWithAnOldHead(t *testing.T) {
 	s := newSite(1)
-	for _, standing := range []*canary.Standing{nil, {Format: inventory.PreviousFormat - 1}} {
+	for _, standing := range []*canary.Standing{nil, {Format: inventory.PreviousFormat}} {
 		s.machines[0].Standing = standing
 		_, err := Run(t.Context(), s, "all", defaults, func(string) {})
-		if err == nil || !strings.Contains(err.Error(), "upgrade it first") || s.restarts != nil {
+		if err == nil || !strings.Contains(err.Error(), "finish the upgrade") || s.restarts != nil {
 			t.Errorf("%+v: %v, restarts %q", standing, err, s.restarts)
 		}
 	}

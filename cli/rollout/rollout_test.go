@@ -88,7 +88,7 @@ func (m *machine) hasSSH() bool {
 	return !m.noSSH && !m.off && (m.booted.IsZero() || (m.fault == "" || m.fault == "network" || m.fault == "check") && time.Since(m.booted) >= installTime+startTime)
 }
 
-func (s *site) Deployments(_ context.Context, nodes string, _ bool, _ inventory.Aim) (all []api.Deployment, _ error) {
+func (s *site) Deployments(_ context.Context, nodes string, _ bool, _ canary.Drafts) (all []api.Deployment, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if age := time.Since(s.begin); age > s.outage[0] && age < s.outage[1] {
@@ -105,7 +105,7 @@ func (s *site) Deployments(_ context.Context, nodes string, _ bool, _ inventory.
 }
 
 func (s *site) States(ctx context.Context, nodes string) (states []state.NodeState, _ error) {
-	all, err := s.Deployments(ctx, nodes, false, inventory.Aim{})
+	all, err := s.Deployments(ctx, nodes, false, nil)
 	for _, d := range all {
 		states = append(states, d.State)
 	}
@@ -280,10 +280,6 @@ var scenarios = []scenario{
 	{"a canary for each version", func(s *site, _ *Options) {
 		s.machines[2].Target, s.machines[3].Target = "gpu", "gpu"
 	}, "0 n1 reboot, 0 n3 reboot, 1 n2 reboot, 1 n4 reboot", allDone},
-	{"a pack during the rollout", func(s *site, o *Options) {
-		o.Batch, s.faults["newer"] = 0, "script"
-		time.AfterFunc(10*time.Second, func() { s.want("newer") })
-	}, "0 n1 reboot, 1 n1 reboot", "failed (failed at install.postscript: exit status 6)" + atCanary},
 	{"nodes that are left alone", func(s *site, _ *Options) {
 		s.machines[0].off, s.machines[1].LocalBoot, s.machines[2].Service, s.machines[3].State.Version = true, true, true, "new"
 	}, "", "skipped skipped skipped current"},

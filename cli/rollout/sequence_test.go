@@ -14,10 +14,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/soak"
+	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
-var sequenceCount = flag.Int("sequences", 50, "number of sequences in TestSequences; 20 times as many in the soak")
+var sequenceCount = flag.Int("sequences", 100, "number of sequences in TestSequences; 20 times as many in the soak")
 
 // sequence is an administrator who acts at random.
 type sequence struct {
@@ -34,27 +35,32 @@ type sequence struct {
 // all selects the nodes that have a machine.
 const all = "n[1-7]"
 
+const allGroups = "%cpu,%gpu,%login"
+
+// withoutSpares leaves the nodes without a machine out of a selection.
+func (s *sequence) withoutSpares(selection string) string {
+	if s.machine.View().Count("node") > len(s.hosts) {
+		return selection + ",-spare*"
+	}
+	return selection
+}
+
 func pick[T any](s *sequence, choices ...T) T { return choices[s.choices.IntN(len(choices))] }
 
-// TestSequences checks that a rollout takes a broken change only to its canaries, that no boot takes a failed version further, that a
-// good change reaches all nodes, that the exit status 0 means healthy nodes, and that a current node has all its settings. No restart
-// may kill a job. The name of a subtest is its seed.
-func TestSequences(t *testing.T) { playSequences(t, false) }
-
-// TestStagedSequences also checks that no ordinary node boots a version that is not promoted for its group, that only a healthy canary
-// or an administrator promotes a version, and that builds leave each group its way back.
-func TestStagedSequences(t *testing.T) { playSequences(t, true) }
-
-func playSequences(t *testing.T, isStaged bool) {
+// TestSequences lets two administrators and an operator work at the same time. It checks that a rollout takes a broken change only to its
+// canaries, that a good change reaches all nodes, that the exit status 0 means healthy nodes, and that a current node has all its
+// settings. No restart may kill a job, no ordinary node may boot a draft, only an administrator may choose one, and builds must leave
+// each group its way back. The name of a subtest is its seed.
+func TestSequences(t *testing.T) {
 	count := *sequenceCount * soak.Rounds(1, 20)
 	for seed := range uint64(count) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { playSequence(t, seed, isStaged) })
+			synctest.Test(t, func(t *testing.T) { playSequence(t, seed) })
 		})
 	}
 }
 
-func playSequence(t *testing.T, seed uint64, isStaged bool) {
+func playSequence(t *testing.T, seed uint64) {
 	s := &sequence{choices: rand.New(rand.NewPCG(seed, 1)), files: []string{"good"}, options: []string{""}, last: func() {}}
 	s.world = newWorld(t, seed, 7, pick(s, 0, 0, 3))
 	s.usual = Options{Canaries: pick(s, 1, 1, 2), Check: pick(s, "", "", "gpu"), Timeout: time.Minute, ShutdownTimeout: 20 * time.Second}
@@ -65,17 +71,15 @@ func playSequence(t *testing.T, seed uint64, isStaged bool) {
 	special := pick(s, s.hosts...)
 	special.own = "rack"
 	s.apply(fmt.Sprintf(`{"nodes": {%q: {"vars": {"rank": "%d", "rack": "1"}}}}`, special.name, slices.Index(s.hosts, special)))
-	if isStaged {
-		s.stageGroups()
+	if pick(s, false, true) {
+		s.spreadHosts()
 	}
 	s.backUp()
 	steps := []func(){
 		s.buildVersion, s.buildVersion, s.changeFile, s.changeFile, s.changeOptions, s.changeUnused, s.addSpare, s.takeBack,
 		s.command, s.command, s.command, s.command, s.repeat, s.repeat, s.callForEachNode, s.loseHeads,
 		s.losePower, s.usePower, s.usePower, s.syncSome, s.breakMachine, s.backUp, s.restoreBackup, s.startJobs, s.startJobs, s.endJobs,
-	}
-	if isStaged {
-		steps = append(steps, s.buildVersion, s.buildVersion, s.buildGood, s.buildGood, s.command, s.command, s.promoteSome, s.rollBack, s.undo, s.undo, s.changePin, s.reinstall)
+		s.buildVersion, s.buildVersion, s.buildGood, s.buildGood, s.command, s.command, s.promoteSome, s.rollBack, s.undo, s.undo, s.changePin, s.reinstall,
 	}
 	for range 16 {
 		pick(s, steps...)()
@@ -97,26 +101,25 @@ func (s *sequence) buildVersion() {
 	if fault == "check" && s.usual.Check == "" {
 		fault = "sshd"
 	}
-	s.build(fault)
+	s.publish(fault, pick(s, false, false, true))
 }
 
-func (s *sequence) buildGood() { s.build("") }
+func (s *sequence) buildGood() { s.draft("") }
 
-// stageGroups spreads the hosts over three groups. Two of them have the same settings.
-func (s *sequence) stageGroups() {
+// spreadHosts spreads the hosts over three groups. Two of them have the same settings.
+func (s *sequence) spreadHosts() {
 	for i, group := range []string{"cpu", "cpu", "cpu", "login", "gpu", "gpu", "gpu"} {
 		s.hosts[i].group = group
 		s.apply(fmt.Sprintf(`{"nodes": {%q: {"group": %q}}}`, s.hosts[i].name, group))
 	}
 	s.powerOn(s.hosts...)
-	s.stage()
 }
 
 func (s *sequence) promoteSome() { s.promote(pick(s, s.versions[max(0, len(s.versions)-2):]...)) }
 
 // changePin pins the first host to the newest version, or removes its pin.
 func (s *sequence) changePin() {
-	if newest, _ := s.machine.View().NewestVersion(s.image().ID); newest != nil && !s.isPinned(s.hosts[0]) {
+	if newest, _ := inventory.NewestVersion(s.machine.View(), s.image()); newest != nil && !s.isPinned(s.hosts[0]) {
 		s.pin(s.hosts[0], newest.ID)
 	} else {
 		s.pin(s.hosts[0], "")
@@ -149,16 +152,14 @@ func (s *sequence) changeOptions() {
 // takeBack brings an earlier version, file or option back, which may be broken, too.
 func (s *sequence) takeBack() {
 	switch what := pick(s, "version", "file", "option"); {
-	case what == "version" && s.hasVersions():
-		s.withdraw(pick(s, "", s.versions[len(s.versions)-1]))
+	case what == "version":
+		s.rollBackTo(s.machine.View().SortedVersions(s.image().ID)[pick(s, 0, 1)%s.machine.View().Count("version")].ID)
 	case what == "option":
 		s.setOptions(pick(s, s.options...))
 	default:
 		s.setFile(pick(s, s.files...))
 	}
 }
-
-func (s *sequence) hasVersions() bool { return s.machine.View().Count("version") > 1 }
 
 func (s *sequence) repeat() { s.last() }
 
@@ -247,10 +248,14 @@ func (s *sequence) command() {
 	o.Batch = pick(s, 0, 1, 2)
 	o.Grows = o.Batch == 1
 	o.KillJobs = pick(s, false, false, false, true)
-	o.Promoted = s.promoted != nil && pick(s, false, false, true)
+	o.Promoted = pick(s, false, false, false, true)
 	o.MaxFailures = pick(s, 0, 9)
 	o.Timeout = pick(s, time.Minute, time.Minute, time.Minute, 3*time.Second)
-	selection := pick(s, all, all, "n[1-3]", "n[4-7]", pick(s, s.hosts...).name)
+	o.Settings = o.Settings && pick(s, false, true)
+	if pick(s, false, false, false, true) {
+		o.Version = pick(s, s.versions[max(0, len(s.versions)-2):]...)
+	}
+	selection := pick(s, allGroups, allGroups, allGroups, "%cpu,-n2", all, "n[1-3]", "n[4-7]", pick(s, s.hosts...).name)
 	s.last = func() { s.start(selection, o) }
 	s.last()
 }
@@ -260,7 +265,6 @@ func (s *sequence) callForEachNode() {
 	o := s.usual
 	o.Force = true
 	o.Kexec = pick(s, false, true)
-	o.Promoted = s.promoted != nil && pick(s, false, true, true)
 	for _, h := range s.hosts {
 		s.start(h.name, o)
 	}
@@ -269,6 +273,8 @@ func (s *sequence) callForEachNode() {
 // start begins a command, which may get Ctrl-C or SIGKILL.
 func (s *sequence) start(selection string, o Options) {
 	p := s.newProcess()
+	p.isOperator = pick(s, false, false, true)
+	selection = s.withoutSpares(selection)
 	ctx, cancel := context.WithCancel(s.t.Context())
 	life := pick(s, 9*time.Hour, 9*time.Hour, 9*time.Hour, 9*time.Hour, time.Microsecond, 3*time.Second, 19*time.Second, 30*time.Second)
 	isKilled := pick(s, false, true)
@@ -320,19 +326,19 @@ func (s *sequence) checkRepair() {
 	if wanted.options != "" && !strings.HasPrefix(wanted.options, "good") {
 		s.setOptions(pick(s, "", "good"))
 	}
-	image, _ := s.machine.View().OSImage("compute")
-	newest, _ := s.machine.View().NewestVersion(image.ID)
-	if newest == nil || (s.faults[newest.ID] != "" && s.faults[newest.ID] != "kexec") {
-		s.build("")
+	isBroken := func(version string) bool { return s.faults[version] != "" && s.faults[version] != "kexec" }
+	newest := s.machine.View().SortedVersions(s.image().ID)[0].ID
+	if isBroken(newest) || slices.ContainsFunc(groups, func(g string) bool { return isBroken(s.target(g)) }) {
+		s.draft("")
 		o.Force = pick(s, false, true) || slices.ContainsFunc(s.hosts, s.countsAsOff)
 	}
 	ctx, cancel := context.WithTimeout(s.t.Context(), 9*time.Hour)
 	defer cancel()
-	report, ok := s.newProcess().redeploy(ctx, all, o)
+	report, ok := s.newProcess().redeploy(ctx, s.withoutSpares(allGroups), o)
 	if busy := report.In(Busy); busy != nil {
 		s.checkLockedOut(busy)
 		o.KillJobs = true
-		report, ok = s.newProcess().redeploy(ctx, all, o)
+		report, ok = s.newProcess().redeploy(ctx, s.withoutSpares(allGroups), o)
 	}
 	if !ok {
 		s.t.Errorf("the good change has not passed: %s", summary(report))
@@ -344,7 +350,7 @@ func (s *sequence) checkRepair() {
 				s.t.Errorf("the good change has not reached %+v", *h)
 			}
 		}
-		if warnings := canary.NewView(s.machine.View(), time.Now()).Warnings(); warnings != nil {
+		if warnings := canary.NewView(s.machine.View(), time.Now(), nil).Warnings(); warnings != nil {
 			s.t.Errorf("the status still warns: %v", warnings)
 		}
 	})

@@ -159,7 +159,9 @@ func (t *turn) afterRestart() string {
 	switch {
 	case t.node.LocalBoot, !t.hasOtherVersion():
 		return Redeployed
-	case now.Target != t.To: // the target version has changed since the restart
+	case !now.Outdated && !t.node.Standing.Draft: // a rollback has reached the node in its firmware
+		return Redeployed
+	case now.Target != t.To:
 		return Pending
 	}
 	t.setFailed("the node has installed version " + now.Version)

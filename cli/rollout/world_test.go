@@ -55,12 +55,10 @@ type world struct {
 	restarts []string  // "NODE METHOD"
 	// victims has the healthy nodes that a rollout has sent into a fault, by the change with the fault.
 	victims map[string]map[string]bool
-	// condemned has the broken versions whose failure the heads have learned.
-	condemned map[string]bool
 	// passedUnseen has the broken versions that a canary has got at a time when no rollout could notice their fault.
 	passedUnseen []string
 
-	promoted    promotions // nil unless the osimage is staged
+	promoted    promotions
 	afterLog    []promotions
 	beforeEntry map[uint64]promotions
 }
@@ -110,7 +108,8 @@ func (h *host) isAsBefore() bool {
 
 // newWorld returns running nodes n1, n2, … The last nodes are in a second group with the same osimage.
 func newWorld(t *testing.T, seed uint64, nodes, inSecondGroup int) *world {
-	w := &world{t: t, begin: time.Now(), machine: fsm.New(), random: rand.New(rand.NewPCG(seed, 0)), faults: map[string]string{}, victims: map[string]map[string]bool{}, condemned: map[string]bool{}}
+	w := &world{t: t, begin: time.Now(), machine: fsm.New(), random: rand.New(rand.NewPCG(seed, 0)), faults: map[string]string{}, victims: map[string]map[string]bool{}}
+	w.promoted = promotions{}
 	w.beforeEntry = map[uint64]promotions{}
 	w.head.Read = func(context.Context) (*inventory.Inventory, time.Time, error) {
 		return w.machine.View(), time.Now(), nil
@@ -183,7 +182,7 @@ func (w *world) try(c inventory.Command) error {
 	}
 	w.log = append(w.log, data)
 	result := w.machine.Apply(&raft.Log{Index: uint64(len(w.log)), Data: data}).(inventory.Result)
-	if w.promoted != nil && w.image().Staged && result.Error == nil {
+	if len(w.versions) > 0 && result.Error == nil {
 		w.beforeEntry[result.Entry] = w.afterLog[len(w.afterLog)-1]
 		w.followPromotions(c)
 	}
@@ -271,7 +270,6 @@ func (w *world) restore(commands int) {
 		w.changes++
 		w.epoch++
 		clear(w.victims)
-		clear(w.condemned)
 		for _, h := range w.hosts {
 			h.foreign = h.faults
 			h.loaded = nil
@@ -299,26 +297,23 @@ func (w *world) sync(hosts ...*host) {
 	})
 }
 
-func (w *world) build(fault string) {
+// build is luna osimage build --promote, and draft is the same without the option.
+func (w *world) build(fault string) { w.publish(fault, true) }
+func (w *world) draft(fault string) { w.publish(fault, false) }
+
+func (w *world) publish(fault string, promotes bool) {
 	w.locked(func() {
 		id := fmt.Sprintf("%016x", len(w.versions)+1)
-		w.logf("pack %s %q", id, fault)
+		w.logf("build %s %q; promoted: %t", id, fault, promotes)
 		w.changes++
 		w.versions = append(w.versions, id)
 		w.faults[id] = fault
 		file := inventory.Artifact{SHA256: strings.Repeat(id, 4), Size: 1, Descriptor: []byte("{}")}
 		version := inventory.ImageVersion{ID: id, Created: time.Now(), KernVer: "6.1", Root: file, Kernel: file, Initrd: file}
 		before := w.machine.View()
-		w.do(inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: version})
+		w.do(inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: version, Promote: promotes})
 		w.checkWaysBack(before)
 	})
-}
-
-// withdraw replaces the list of rolled-back versions.
-func (w *world) withdraw(version string) {
-	w.logf("withdraw %q", version)
-	w.locked(func() { w.epoch++ })
-	w.apply(fmt.Sprintf(`{"osimages": {"compute": {"withdrawn": %q}}}`, version))
 }
 
 func (w *world) host(name string) *host {
@@ -424,7 +419,6 @@ func (w *world) recordSent(h *host, part string) {
 // If this change is broken, the host becomes a further canary of its version.
 func (w *world) load(h *host, method string, granted int) {
 	h.system = w.wanted(h)
-	w.checkVersion(h)
 	w.checkPromoted(h)
 	h.loaded = append(h.loaded, h.version)
 	h.isTried = true
@@ -470,23 +464,6 @@ func (w *world) load(h *host, method string, granted int) {
 		if _, known := w.victims[cause][h.name]; !known {
 			w.victims[cause][h.name] = !slices.Contains(h.raced, h.version) && !hadNothingToLose
 		}
-	}
-}
-
-// checkVersion fails if a host has loaded a failed version for the first time, although the heads have a good version.
-func (w *world) checkVersion(h *host) {
-	if !w.condemned[h.version] || slices.Contains(h.loaded, h.version) || w.isPinned(h) {
-		return
-	}
-	inv := w.machine.View()
-	n, _ := inv.Node(h.name)
-	image, _ := inv.OSImage("compute")
-	good, exists := inv.LastGoodVersion(image.ID)
-	isCanary := slices.ContainsFunc(inv.Proof(h.version).Trials, func(t inventory.Trial) bool {
-		return slices.ContainsFunc(t.Canaries, func(c inventory.Canary) bool { return c.Node == n.ID })
-	})
-	if exists && !isCanary {
-		w.t.Errorf("%s has loaded the failed version %s instead of %s", h.name, h.version, good.ID)
 	}
 }
 
@@ -589,9 +566,11 @@ func (w *world) boot(h *host, method string) {
 // process is the Cluster for one command.
 type process struct {
 	*world
-	isKilled  atomic.Bool
-	killsJobs bool
-	restarted map[string]time.Time
+	isKilled   atomic.Bool
+	killsJobs  bool
+	isOperator bool
+	mayPromote bool // an administrator has chosen a draft
+	restarted  map[string]time.Time
 }
 
 func (w *world) newProcess() *process { return &process{world: w, restarted: map[string]time.Time{}} }
@@ -634,15 +613,15 @@ func (p *process) States(_ context.Context, nodes string) (all []state.NodeState
 	return all, err
 }
 
-func (p *process) Deployments(ctx context.Context, nodes string, _ bool, aim inventory.Aim) (all []api.Deployment, _ error) {
+func (p *process) Deployments(ctx context.Context, nodes string, _ bool, drafts canary.Drafts) (all []api.Deployment, _ error) {
 	states, err := p.States(ctx, nodes)
-	inv := p.machine.View().Aiming(aim)
-	view := canary.NewView(inv, time.Now())
+	inv := p.machine.View()
+	view := canary.NewView(inv, time.Now(), drafts)
 	for _, s := range states {
 		n, _ := inv.Node(s.Name)
 		standing := view.Standing(n)
 		hasBMC := !strings.HasPrefix(s.Name, "spare") && !p.host(s.Name).noBMC
-		all = append(all, api.Deployment{State: s, Target: standing.System.Version, BMC: hasBMC, Standing: standing, Rollback: p.advice})
+		all = append(all, api.Deployment{State: s, Target: standing.System.Version, BMC: hasBMC, Standing: standing, Rollback: p.advice, IsAdmin: !p.isOperator})
 	}
 	return all, err
 }
@@ -651,28 +630,19 @@ func (p *process) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns
 	if err := p.reach(); err != nil {
 		return canary.Turns{}, err
 	}
-	owners := map[string]string{}
-	for _, result := range r.Results {
-		n, _ := p.machine.View().Node(result.Node)
-		owners[result.Node] = p.machine.View().Attempt(n.ID).Rollout
+	if len(r.Drafts) > 0 && !p.mayPromote {
+		p.t.Errorf("the command tries the drafts %v, which no administrator has chosen", r.Drafts)
 	}
 	answer, err := p.head.Turns(ctx, r)
 	p.locked(func() {
-		if r.Overrule != nil && !r.Plan {
-			clear(p.condemned)
-		}
-		for _, result := range r.Results {
-			if result.Outcome == canary.OutcomeFailed && owners[result.Node] == r.Rollout && err == nil {
-				p.condemn(p.host(result.Node))
-			}
-		}
-		view := canary.NewView(p.machine.View().Aiming(r.Aim), time.Now())
+		view := canary.NewView(p.machine.View(), time.Now(), r.Drafts)
 		for _, turn := range answer.Turns {
 			n, _ := p.machine.View().Node(turn.Node)
 			p.host(turn.Node).isTried = false
 			if h := p.host(turn.Node); turn.Canary && !r.Plan {
 				h.canaryOf = append(h.canaryOf, p.machine.View().Attempt(n.ID).System.Version)
 			}
+			p.checkTurn(p.host(turn.Node), r.Plan)
 			if p.machine.View().Attempt(n.ID).System == view.Standing(n).System {
 				p.host(turn.Node).granted = p.changes
 			}
@@ -682,18 +652,6 @@ func (p *process) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns
 		return canary.Turns{}, err
 	}
 	return answer, nil
-}
-
-// condemn notes that a host has failed. A broken version counts as failed if the host has got it from the rollout, and if no other
-// host has come up with it.
-func (w *world) condemn(h *host) {
-	fault := w.faults[h.version]
-	isElsewhere := slices.ContainsFunc(w.hosts, func(other *host) bool { return other != h && slices.Contains(other.loaded, h.version) })
-	mayRunElsewhere := isElsewhere && !slices.Contains([]string{"kernel", "script", "init"}, fault)
-	isFirstBoot := slices.Index(h.loaded, h.version) == len(h.loaded)-1
-	if h.isTried && fault != "" && fault != "kexec" && isFirstBoot && h.granted == w.changes && len(h.foreign) == 0 && !mayRunElsewhere {
-		w.condemned[h.version] = true
-	}
 }
 
 func (*process) Beacon(string) (show func(api.RolloutProgress), end func()) {
@@ -839,15 +797,10 @@ func (p *process) Check(_ context.Context, d api.Deployment, command string) (er
 func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ Report, isSuccess bool) {
 	begin := time.Now()
 	p.killsJobs = o.KillJobs
+	p.mayPromote = !p.isOperator && (o.Version != "" || (strings.Contains(selection, "%") && !o.Settings && !o.Promoted))
 	var changes int
-	wanted := map[string]system{}
-	p.locked(func() {
-		changes = p.changes
-		for _, h := range p.hosts {
-			wanted[h.name] = p.wanted(h)
-		}
-	})
-	p.logf("redeploy %s: force %t, settings %t, kexec %t, batch %d, timeout %v", selection, o.Force, o.Settings, o.Kexec, o.Batch, o.Timeout)
+	p.locked(func() { changes = p.changes })
+	p.logf("redeploy %s: operator %t, version %q, force %t, settings %t, kexec %t, batch %d, timeout %v", selection, p.isOperator, o.Version, o.Force, o.Settings, o.Kexec, o.Batch, o.Timeout)
 	report, err := Run(ctx, p, selection, o, func(line string) {
 		if !strings.Contains(line, "waiting for nodes") {
 			p.logf("  [%s] %s", selection, line)
@@ -862,11 +815,11 @@ func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ 
 				continue
 			}
 			h := p.host(r.Node)
-			isWanted := h.system == wanted[h.name] || h.system == p.wanted(h) // the failure of a version changes what is wanted
-			if (o.Overrule && o.DryRun) || p.promoted != nil {
-				overruled := p.wanted(h)
-				overruled.version = r.To
-				isWanted = h.system == overruled
+			isWanted := h.system == p.wanted(h)
+			if r.To != p.wanted(h).version { // a draft, or three failures have taken the version back
+				withTarget := p.wanted(h)
+				withTarget.version = r.To
+				isWanted = h.system == withTarget
 			}
 			if h.runs && h.left.Before(begin) && !isWanted {
 				p.t.Errorf("%s is called current, but has %+v instead of %+v", h.name, h.system, p.wanted(h))
@@ -883,7 +836,7 @@ func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ 
 			if !h.isAsBefore() && !wasHealthy && !o.Overrule && !o.DryRun {
 				p.t.Errorf("status 0 for %s, but %s has the faults %v", selection, name, h.faults)
 			}
-			isOrdinary := p.promoted != nil && !p.isPinned(h) && changes == p.changes && !o.DryRun
+			isOrdinary := !p.isPinned(h) && changes == p.changes && !o.DryRun
 			if to := report.Nodes[slices.IndexFunc(report.Nodes, func(r Result) bool { return r.Node == name })].To; isOrdinary && !slices.Contains(p.promoted[h.group], to) {
 				p.t.Errorf("status 0 for %s, but version %s of %s is not promoted", selection, to, name)
 			}

@@ -36,11 +36,12 @@ func (s *site) expect(versions, warnings string) {
 
 func (s *site) rollBack() {
 	s.t.Helper()
-	r, err := inventory.RollbackOf(s.machine.View(), "compute", "")
+	image, _ := s.machine.View().OSImage("compute")
+	r, err := RollbackOf(s.machine.View(), image, "")
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.do(r.Command())
+	s.do(r)
 }
 
 func (s *site) switchOffAll() {
@@ -49,25 +50,25 @@ func (s *site) switchOffAll() {
 	}
 }
 
-const secondHasFailed = "version 2 of osimage 'compute' has failed on n1, so other nodes boot version 1.*: luna osimage rollback compute --to 1"
+const secondHasFailed = "version 2 of osimage 'compute' has failed on n1, but other nodes boot it.*: luna osimage rollback compute --to 1"
 
 var failures = map[string]func(s *site){
-	"other nodes boot the last good version until the canary passes": func(s *site) {
+	"a failed version stays in the status until its canary passes": func(s *site) {
 		s.build("compute")
 		s.expect("222", "")
-		s.loseSSH("", "n1")
-		s.expect("211", secondHasFailed)
+		s.loseSSH("n1")
+		s.expect("222", secondHasFailed)
 		s.boot("n1")
 		s.switchOffAll()
-		s.expect("211", secondHasFailed)
+		s.expect("222", secondHasFailed)
 		s.redeploy("n1")
 		s.expect("222", "")
 	},
-	"a new machine has not failed, but the version stays withheld": func(s *site) {
+	"a new machine has not failed, but the version has": func(s *site) {
 		isRejected := func() bool { return state.IsRejected(s.machine.View(), s.node("n1")) }
 		s.apply(`{"nodes": {"n1": {"mac": "52:54:00:00:00:01"}}}`)
 		s.build("compute")
-		s.loseSSH("", "n1")
+		s.loseSSH("n1")
 		if !isRejected() {
 			s.t.Error("the failure does not count for its own machine")
 		}
@@ -75,67 +76,28 @@ var failures = map[string]func(s *site){
 		if isRejected() {
 			s.t.Error("the failure counts for the next machine")
 		}
-		s.expect("211", secondHasFailed)
+		s.expect("222", secondHasFailed)
 		s.redeploy("n1")
 		s.expect("222", "")
 	},
-	"a pin, an overrule and a new pack end the protection": func(s *site) {
+	"a pin keeps the warning, and an overrule or a rollback ends it": func(s *site) {
 		s.build("compute")
-		s.loseSSH("", "n1")
+		s.loseSSH("n1")
 		pinned := s.copy(s.t)
 		pinned.apply(`{"groups": {"gpu": {"version": "0000000000000002"}}, "nodes": {"n5": {"version": "0000000000000002"}}}`)
-		pinned.build("compute")
-		pinned.expect("322", "version 2 .* a pin gives it to n5.*\nversion 2 .* group 'gpu' boot it because of its pin.*luna group set gpu version=1")
+		pinned.rollBack()
+		pinned.expect("122", "version 2 .* a pin gives it to n5.*\nversion 2 .* boot it.*luna group set gpu version=")
+		back := s.copy(s.t)
+		back.rollBack()
+		back.expect("111", "")
 		s.ask(TurnRequest{Overrule: []string{"n2"}})
 		s.expect("222", "")
-	},
-	"an untried version is not good": func(s *site) {
-		s.build("compute")
-		s.build("compute")
-		s.loseSSH("", "n1")
-		s.expect("311", "version 3 .* boot version 1.*")
-		s.rollBack()
-		s.expect("111", "")
-	},
-	"pings of one node do not make a version better than that of the others": func(s *site) {
-		s.build("compute")
-		s.boot("n4")
-		few := s.copy(s.t)
-		few.build("compute")
-		few.loseSSH("", "n1")
-		few.expect("311", "version 3 .* boot version 1.*--to 1")
-		for _, name := range []string{"n1", "n2", "n3", "g1"} {
-			s.boot(name)
-		}
-		s.build("compute")
-		s.loseSSH("", "n1")
-		s.expect("322", "version 3 .* boot version 2.*--to 2")
-	},
-	"the last good version is never deleted, and a rollback skips failed versions": func(s *site) {
-		s.switchOffAll()
-		for range 5 {
-			s.build("compute")
-			s.loseSSH("", "n1")
-		}
-		s.expect("611", "version 6 .*")
-		s.build("compute")
-		if err := s.try(inventory.DeleteVersion{Version: versionID(1)}); err == nil {
-			s.t.Error("the last good version is deleted")
-		}
-		s.rollBack()
-		s.expect("111", "")
-	},
-	"without a good version, nodes boot the newest": func(s *site) {
-		s.apply(`{"osimages": {"compute": {"withdrawn": "0000000000000001"}}}`)
-		s.build("compute")
-		s.loseSSH("", "n1")
-		s.expect("222", "version 2 .* no other version is known to be good.*")
 	},
 	"a version that fails only in one group stays in the others": func(s *site) {
 		s.build("compute")
 		s.redeploy("n1")
-		s.loseSSH("", "g1")
-		s.expect("221", "version 2 .* failed on g1, so other nodes of group 'gpu' boot version 1.*luna group set gpu version=1")
+		s.loseSSH("g1")
+		s.expect("222", "version 2 .* failed on g1, but other nodes boot it.*luna group set gpu version=1")
 		if s.verdict("n2") != "batch" || s.verdict("g2") != "refused" {
 			s.t.Errorf("n2 restarts as %s, and g2 as %s", s.verdict("n2"), s.verdict("g2"))
 		}
@@ -146,8 +108,8 @@ var failures = map[string]func(s *site){
 			s.boot(n.Name)
 		}
 		s.apply(`{"groups": {"cpu": {"kernopts": "bad"}}}`)
-		s.loseSSH("", "n1")
-		const failed = `the settings of group 'cpu' \(kernopts of group cpu\) have failed on n1`
+		s.loseSSH("n1")
+		const failed = `the settings of group 'cpu' have failed on n1`
 		s.expect("222", failed+", and reach every node that boots.*")
 		s.apply(`{"files": {"/etc/unrelated": {"content": "x"}}}`)
 		s.expect("222", failed+". The settings have changed since.*")
@@ -158,56 +120,52 @@ var failures = map[string]func(s *site){
 		s.apply(`{"groups": {"cpu": {"kernopts": ""}}}`)
 		s.expect("333", "")
 	},
-	"a peer that passes the test clears the version": func(s *site) {
+	"corrected settings clear a version that was new with them": func(s *site) {
 		s.build("compute")
-		s.boot("n2")
-		s.loseSSH("n2", "n1")
+		s.apply(`{"groups": {"cpu": {"kernopts": "bad"}}}`)
+		s.loseSSH("n1")
+		s.expect("222", secondHasFailed)
+		s.apply(`{"groups": {"cpu": {"kernopts": ""}}}`)
+		s.redeploy("n1")
 		s.expect("222", "")
-		if standing := s.view().Standing(s.node("n1")); standing.Suspect != "machine" || standing.Others != 1 {
-			s.t.Errorf("suspect %q, %d others", standing.Suspect, standing.Others)
-		}
 	},
-	"answers to pings clear only a version that a node fails to install": func(s *site) {
+	"three failures with new settings take no version back": func(s *site) {
 		s.build("compute")
-		s.boot("n2")
-		hanging := s.copy(s.t)
-		s.loseSSH("", "n1")
-		s.expect("211", secondHasFailed)
-		hanging.begin("n1")
-		hanging.load("n1")
-		hanging.end(TurnResult{Node: "n1", Outcome: OutcomeFailed, Reason: "hangs"})
-		hanging.expect("222", "")
+		s.redeploy("n1", "n2", "n3", "n4", "n5")
+		s.apply(`{"groups": {"cpu": {"kernopts": "bad"}}}`)
+		s.redeploy("n5")
+		s.loseSSH("n1", "n2", "n3")
+		s.expect("222", `the settings of group 'cpu' have failed on n\[1-3\].*`)
 	},
 	"three failures in a row end the trust, also across commands": func(s *site) {
 		s.build("compute")
 		s.redeploy("n5", "n4")
-		s.loseSSH("", "n1", "n2")
+		s.loseSSH("n1", "n2")
 		s.expect("222", "")
-		s.loseSSH("", "n3")
-		s.expect("211", `version 2 .* failed on n\[1-3\].*`)
-		if s.verdict("n4") != "refused" || s.verdict("n2") != "canary" {
-			s.t.Errorf("n4 restarts as %s, and n2 as %s", s.verdict("n4"), s.verdict("n2"))
+		s.loseSSH("n3")
+		s.expect("112", `version 2 .* failed on n\[1-3\].*\n.*`)
+		s.redeploy("n1", "n4")
+		if s.machine.View().StoredStatus(s.node("n4").ID).Version != versionID(1) {
+			s.t.Error("n4 has not returned to version 1")
 		}
-		s.redeploy("n2")
-		s.expect("222", "")
 	},
 	"as many failures as returns end the trust": func(s *site) {
 		s.build("compute")
 		s.redeploy("n5")
-		s.loseSSH("", "n1", "n2")
+		s.loseSSH("n1", "n2")
 		s.redeploy("n4")
-		s.loseSSH("", "n3")
-		s.expect("211", "version 2 .*")
+		s.loseSSH("n3")
+		s.expect("112", "version 2 .*\n.*")
 	},
-	"a machine that has not begun its boot does not get the failed version later": func(s *site) {
+	"a machine that has not begun its boot is no failure of the version": func(s *site) {
 		s.build("compute")
 		s.begin("n5")
 		s.do(inventory.RecordStatus{Statuses: state.Restart{At: s.now}.Records(s.machine.View(), s.node("n5"))})
 		s.end(TurnResult{Node: "n5", Outcome: OutcomeFailed, Reason: "no boot"})
 		s.expect("222", "")
 		s.now = s.now.Add(time.Hour)
-		s.loseSSH("", "n1")
-		s.expect("211", secondHasFailed)
+		s.loseSSH("n1")
+		s.expect("222", secondHasFailed)
 	},
 	"a dead canary blocks nothing after a new board": func(s *site) {
 		s.apply(`{"nodes": {"n5": {"mac": "52:54:00:00:00:05"}}}`)
@@ -257,15 +215,15 @@ var failures = map[string]func(s *site){
 	"a cancelled turn is no return": func(s *site) {
 		s.build("compute")
 		s.redeploy("n5")
-		s.loseSSH("", "n1", "n2")
+		s.loseSSH("n1", "n2")
 		for _, name := range []string{"n4", "n3"} {
 			s.begin(name)
 			s.end(TurnResult{Node: name, Outcome: OutcomeUntouched})
 		}
-		s.loseSSH("", "n3")
-		s.expect("211", "version 2 .*")
+		s.loseSSH("n3")
+		s.expect("112", "version 2 .*\n.*")
 	},
-	"one node with an older version does not make the usual version a suspect": func(s *site) {
+	"a failure after a restart that changes nothing counts against no change": func(s *site) {
 		s.build("compute")
 		for _, name := range []string{"n1", "n2", "n3", "n4"} {
 			s.boot(name)
@@ -274,7 +232,7 @@ var failures = map[string]func(s *site){
 		s.ask(TurnRequest{Check: "wrong", Wishes: []TurnWish{s.wish("n1")}})
 		s.boot("n1")
 		s.ask(TurnRequest{Check: "wrong", Results: []TurnResult{{Node: "n1", Outcome: OutcomeFailed, Restarted: true, ByCheck: true}}})
-		s.expect("222", "version 2 or the settings of group 'cpu' have failed on n1.*")
+		s.expect("222", "")
 	},
 	"a restore makes the running versions unknown": func(s *site) {
 		h, _ := s.machine.View().Head("h1")
@@ -295,16 +253,12 @@ func TestFailures(t *testing.T) {
 	}
 }
 
+// Format 9 has no last good version, but its conversion to format 10 has.
 func TestFailureFromBeforeTheUpgrade(t *testing.T) {
 	s := newSite(t, 9, basicSite)
 	s.build("compute")
-	s.loseSSH("", "n1")
-	if s.verdict("n2") != "refused" {
-		t.Errorf("in the old format, n2 restarts as %s", s.verdict("n2"))
-	}
+	s.loseSSH("n1")
 	s.format = inventory.FormatVersion
 	s.do(inventory.Advance{})
-	s.expect("211", secondHasFailed)
-	s.redeploy("n1", "n2")
-	s.expect("222", "")
+	s.expect("111", "version 2 of osimage 'compute' has failed on n1, so it is not promoted.*")
 }

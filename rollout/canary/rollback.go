@@ -37,7 +37,7 @@ func wasPromotedAfter(inv *inventory.Inventory, o *inventory.OSImage, v, earlier
 }
 
 // Rollback returns the command that takes its version away from a node, or "" if there is no earlier one. Without a node, the command is
-// for the group. The command takes no other version from other groups.
+// for the group. The command takes nothing from other groups that works for them.
 func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) string {
 	promoted := inv.PromotedVersions(g)
 	if pin, isPinned := inventory.PinOf(g, n); isPinned && promoted != nil && promoted[0].ID != pin.Version {
@@ -48,7 +48,9 @@ func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) s
 	if len(promoted) < 2 {
 		return ""
 	}
-	if last, _ := inv.BootVersion(g.OSImage); last != promoted[0] {
+	last, _ := inv.BootVersion(g.OSImage)
+	p := inv.Proof(promoted[0].ID)
+	if worksElsewhere := HasFailed(p, g.ID) && IsProven(p); worksElsewhere || last != promoted[0] {
 		return fmt.Sprintf("luna group set %s version=%s", g.Name, promoted[1].ID)
 	}
 	image, _ := inv.OSImageByID(g.OSImage)

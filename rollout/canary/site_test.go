@@ -104,7 +104,7 @@ func (s *site) build(image string) {
 	v := inventory.ImageVersion{ID: id, Created: s.now, KernVer: "6.1", Root: file, Kernel: file, Initrd: file, SmallInitrd: file, CompressedRoot: file}
 	v.TokenInInitrd = true
 	v.Compression = inventory.CompressionGzip
-	s.do(inventory.PublishVersion{OSImage: image, Head: "h1", Version: v})
+	s.do(inventory.PublishVersion{OSImage: image, Head: "h1", Version: v, Promote: s.format >= inventory.FormatGroupVersions})
 }
 
 func (s *site) node(name string) *inventory.Node {
@@ -145,7 +145,7 @@ func (s *site) boot(name string) {
 	s.report(name, state.Ping(true, s.now))
 }
 
-func (s *site) view() *View { return NewView(s.machine.View(), s.now) }
+func (s *site) view() *View { return NewView(s.machine.View(), s.now, nil) }
 
 // ask sends a request of the last rollout.
 func (s *site) ask(r TurnRequest) Turns {
@@ -197,12 +197,12 @@ func (s *site) redeploy(names ...string) {
 }
 
 // loseSSH plays a rollout for each node, after which the node answers only pings.
-func (s *site) loseSSH(goodPeer string, names ...string) {
+func (s *site) loseSSH(names ...string) {
 	s.t.Helper()
 	for _, name := range names {
 		s.begin(name)
 		s.boot(name)
-		s.end(TurnResult{Node: name, Outcome: OutcomeFailed, Reason: "no SSH", GoodPeer: goodPeer})
+		s.end(TurnResult{Node: name, Outcome: OutcomeFailed, Reason: "no SSH"})
 	}
 }
 

@@ -40,7 +40,7 @@ func (s *site) play(events ...event) State {
 	for _, e := range events {
 		steps[e](s)
 	}
-	return s.view().Standing(s.node("n1")).State()
+	return s.view().Standing(s.node("n1")).State
 }
 
 // TestTransitions causes each event in each state with real requests, and reads the state as a client does.

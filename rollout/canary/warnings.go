@@ -111,7 +111,7 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warn
 	text := fmt.Sprintf("version %s of osimage '%s' has failed on %s, ", p.Version, image.Name, names)
 	w := finding.New("failed-version", text, finding.Subjects{"version": p.Version, "image": image.Name, "nodes": names})
 	if boots, err := v.inv.IntendedVersion(g, nil); err == nil && boots.ID == p.Version {
-		w.Text += fmt.Sprintf("but the nodes of group '%s' boot it. Build a corrected version", g.Name)
+		w.Text += "but other nodes boot it. Build a corrected version"
 		if command := Rollback(v.inv, g, nil); command != "" {
 			w.Text += ", or roll back"
 			return finding.EndingWith(w, command)
