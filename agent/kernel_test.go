@@ -104,13 +104,19 @@ func TestUnusedKernelIsReported(t *testing.T) {
 	h1.luna("osimage diff compute -o json", `"newer_kernel": "6.2"`)
 	h1.luna("osimage packages compute linux*", unused)
 	h1.luna("osimage packages compute -o json", `"kernver": "6.1", "newer_kernel": "6.2"`)
-	h1.luna("status", unused, "luna osimage set compute kernver=")
+	h1.luna("status", unused, "'luna osimage set compute kernver='")
 	h1.luna("status -o json", unused)
 	h1.luna("osimage set compute kernver=ANY")
 	h1.hasKernver("compute", "")
-	h1.luna("status", unused+". To boot the newest kernel, build the osimage")
+	h1.luna("status", unused+". To boot the newer one, build the osimage")
 	h1.buildsKernel("6.2")
 	h1.lunaWithout("status", "newer kernel")
+
+	s.install("6.1+rt", "first build")
+	s.install("6.2+rt", "first build")
+	h1.luna("osimage set compute kernver=6.1+rt")
+	h1.buildsKernel("6.1+rt")
+	h1.luna("status", "'luna osimage set compute kernver=6.2+rt'")
 }
 
 func TestBuildNeedsTheModulesOfDKMS(t *testing.T) {

@@ -95,11 +95,21 @@ func UnusedKernels(inv *inventory.Inventory) (advice []string) {
 			}
 			remedy := "build the osimage, and redeploy its nodes"
 			if o.KernVer == v.KernVer {
-				remedy = fmt.Sprintf("run 'luna osimage set %s kernver=', %s", o.Name, remedy)
+				remedy = fmt.Sprintf("run 'luna osimage set %s kernver=%s', %s", o.Name, kernverFor(newer, v), remedy)
 			}
-			advice = append(advice, fmt.Sprintf("version %.8s of osimage '%s' has the newer kernel %s installed, but boots %s. To boot the newest kernel, %s",
+			advice = append(advice, fmt.Sprintf("version %.8s of osimage '%s' has the newer kernel %s installed, but boots %s. To boot the newer one, %s",
 				v.ID, o.Name, newer, v.KernVer, remedy))
 		}
 	}
 	return advice
+}
+
+// kernverFor returns the kernver that selects the newest kernel of a flavour in a version. An empty one could select another flavour.
+func kernverFor(newest string, v *inventory.ImageVersion) string {
+	for other := range v.Modules {
+		if !initrd.SameFlavour(other, newest) {
+			return newest
+		}
+	}
+	return ""
 }
