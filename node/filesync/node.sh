@@ -213,12 +213,12 @@ waits_for_network() {
 
 # The operations of a redeployment.
 
-# idle fails if ordinary users have processes, and then prints their names. Only its own failure has the status 75.
+# idle fails if ordinary users have processes, and then prints the names of up to ten. Each failure has the status 75.
 idle() {
 	[ -r /proc/1/status ] || { echo "/proc is not mounted" && exit 75; }
 	first=1000 users=
 	for file in /usr/etc/login.defs /usr/etc/login.defs.d/*.defs /etc/login.defs /etc/login.defs.d/*.defs; do
-		while read -r key value _; do
+		while read -r key value _ || [ -n "$key" ]; do
 			case $key=$value in UID_MIN=*[!0-9]* | UID_MIN=) ;; UID_MIN=*) first=$value ;; esac
 		done <"$file"
 	done 2>/dev/null
@@ -228,8 +228,8 @@ idle() {
 	[ -n "$users" ] || return 0
 	printf users:
 	for uid in $(echo "$users" | tr ' ' '\n' | sort -nu | head -n 10); do
-		name=$(timeout 2 id -nu "$uid" 2>/dev/null </dev/null) || name=$uid
-		printf ' %s' "$name"
+		name=$(account "$uid" | cut -d: -f1)
+		printf ' %s' "${name:-$uid}"
 	done
 	exit 75
 }
@@ -252,9 +252,17 @@ is_job() {
 	case $parent:$name in
 	1:systemd | *:'(sd-pam)') return 1 ;; # the service manager of a user stays after the last session
 	1:*) # sites give the accounts of daemons such as munged ordinary uids, but no shell
-		case $(timeout 2 getent passwd "$uid" </dev/null) in */nologin | */false) return 1 ;; esac ;;
+		case $(account "$uid") in */nologin | */false) return 1 ;; esac ;;
 	esac
 }
+
+# account UID prints a line with the name first and the shell last. The directory server may hang, and BusyBox has no getent.
+account() {
+	timeout 2 getent passwd "$1" </dev/null && return
+	while IFS=: read -r user _ number _ _ _ shell; do
+		[ "$number" != "$1" ] || { echo "$user:$shell" && return; }
+	done </etc/passwd
+} 2>/dev/null
 
 # cards MAC prints the PCI vendor and device of each network card with the address. The ports of a bond share an address.
 cards() {
