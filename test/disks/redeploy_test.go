@@ -19,7 +19,7 @@ import (
 )
 
 // TestRedeployKeepsData writes to a preserved file system directly before each redeployment. The data survives a shutdown over SSH
-// and through the BMC. It does not survive --clean=false, which shows that it was only in memory.
+// and through the BMC. It does not survive the reset after an ignored power button, which shows that it was only in memory.
 func TestRedeployKeepsData(t *testing.T) {
 	soak.Only(t, "boots an emulated machine four times")
 	labtest.RequireRoot(t)
@@ -83,7 +83,7 @@ func TestRedeployKeepsData(t *testing.T) {
 		awaitOrder("power 1")
 		m = switchOn()
 	}
-	if !redeploy("button", "through the BMC", button) {
+	if !redeploy("button", "through the BMC", button, "--kill-jobs") {
 		t.Error("the shutdown through the BMC has lost the data")
 	}
 	reset := func() {
@@ -91,7 +91,7 @@ func TestRedeployKeepsData(t *testing.T) {
 		m.Kill()
 		m = switchOn()
 	}
-	if redeploy("reset", "through the BMC", reset, "--clean=false") {
+	if redeploy("reset", "through the BMC\n  note: reset through the BMC: the system has not shut down within 1s", reset, "--kill-jobs", "--shutdown-timeout", "1s") {
 		t.Error("the data has survived a reset, so the test proves nothing")
 	}
 }

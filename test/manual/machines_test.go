@@ -1,7 +1,9 @@
 package manual
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -66,20 +68,29 @@ func inBackground(ctx context.Context, f func(context.Context)) (stop func()) {
 	}
 }
 
-// obeyBMC starts and stops the system when the power changes, and at each reset.
+// obeyBMC starts and stops the system when the power changes, and at each reset. The power button switches the machine off.
 func (m *machine) obeyBMC(ctx context.Context) {
 	type state struct {
 		on            bool
 		interruptions int
 	}
 	var before state
+	presses := 0
 	stop := func() {}
 	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) { // poll interval
 		var now state
+		pressed := 0
 		for _, call := range m.bmc.Calls() {
-			if call == "reset 1" || call == "power 0" {
+			switch call {
+			case "reset 1", "power 0":
 				now.interruptions++
+			case "shutdown 1":
+				pressed++
 			}
+		}
+		if pressed > presses {
+			presses = pressed
+			m.bmc.SetPower(false)
 		}
 		now.on = m.bmc.Power() // after the calls, or "power 0" could look like a reset
 		if now == before {
@@ -90,14 +101,20 @@ func (m *machine) obeyBMC(ctx context.Context) {
 		_ = m.Command(ctx, "ip", "-4", "address", "flush", "eth0").Run() // fails only at the end of the test
 		if now.on {
 			stop = inBackground(ctx, func(ctx context.Context) {
-				m.c.Logf("%s has stopped: %v", m.Name(), m.run(ctx)) // some examples show a failed boot
+				err := errReboot
+				for errors.Is(err, errReboot) {
+					err = m.run(ctx)
+				}
+				m.c.Logf("%s has stopped: %v", m.Name(), err) // some examples show a failed boot
 			})
 		}
 	}
 	stop()
 }
 
-// startSystem runs sshd in the installed system $1.
+var errReboot = errors.New("the system reboots")
+
+// startSystem runs sshd in the installed system $1, as the first process. Its systemctl reboot leaves the file /reboot, and ends sshd.
 const startSystem = `
 mount --bind "$1" "$1" && cd "$1"
 hostname -F etc/hostname
@@ -106,6 +123,9 @@ mount -t sysfs -o ro sysfs sys
 mount -t tmpfs -o mode=755 tmpfs run && mkdir run/sshd
 mount -t tmpfs -o mode=755 tmpfs dev
 mknod -m 666 dev/null c 1 3 && mknod -m 666 dev/urandom c 1 9
+mount -t tmpfs -o mode=755 tmpfs usr/local/sbin
+printf '%s\n' '#!/bin/sh' '[ "$1" = reboot ] || exec /bin/systemctl "$@"' 'touch /reboot; kill 1' >usr/local/sbin/systemctl
+chmod +x usr/local/sbin/systemctl
 exec chroot . /usr/sbin/sshd -D -e
 `
 
@@ -128,9 +148,12 @@ func (m *machine) run(ctx context.Context) error {
 	if err := installer.Wait(ctx); err != nil {
 		return err
 	}
-	out, err := m.Command(ctx, "unshare", "--mount", "--uts", "sh", "-ec", startSystem, "sh", root).CombinedOutput()
+	out, err := m.Command(ctx, "unshare", "--mount", "--uts", "--pid", "--fork", "sh", "-ec", startSystem, "sh", root).CombinedOutput()
 	if ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if _, err := os.Stat(root + "/reboot"); err == nil {
+		return cmp.Or(m.Command(ctx, "ip", "-4", "address", "flush", "eth0").Run(), errReboot)
 	}
 	return fmt.Errorf("sshd: %w: %s", err, out)
 }

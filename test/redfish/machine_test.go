@@ -53,7 +53,7 @@ func TestMachine(t *testing.T) {
 	}
 	r.ok(0, "luna node show node001", "install.success", "BIOS version 2.4.1")
 	r.ok(0, "luna node redeploy node001 --force --timeout 30m -o json", `"bmc"`)
-	if resets := fmt.Sprint(s.State().Resets); resets != "[On ForceRestart]" {
+	if resets := fmt.Sprint(s.State().Resets); resets != "[On GracefulShutdown On]" {
 		t.Fatalf("the BMC has executed %s", resets)
 	}
 	m = <-started

@@ -14,7 +14,8 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// TestCanary runs all cases on one cluster, in this order. Each case needs healthy and current nodes, and leaves them so.
+// TestCanary runs all cases on one cluster, in this order. Each case needs healthy and current nodes, and leaves them so. The
+// nodes have no systemctl, so their BMCs shut them down.
 func TestCanary(t *testing.T) {
 	c := newCluster(t, 1, 2, false)
 	machines := c.startMachines()
@@ -115,7 +116,7 @@ func failedVersion(c *cluster, machines []*machine) {
 	out := c.stopsAtCanary(machines, lockout, "--timeout", lockoutTimeout)
 	c.contains(out, "luna osimage rollback compute --to "+good)
 
-	root := c.path(fmt.Sprint("node002-root", len(machines[1].bmc.Calls())+1)) // each call of the BMC has started one boot
+	root := c.path(fmt.Sprint("node002-root", machines[1].boots.Load()+1))
 	c.luna("lpower", "node002", "reset")
 	c.must(site.Until(c.Context(), time.Minute, "node002 runs its new system", func() error {
 		if _, err := os.Stat(root); err != nil {
@@ -133,7 +134,8 @@ func failedVersion(c *cluster, machines []*machine) {
 	c.contains(c.luna("cluster", "status"), fmt.Sprintf("version %s of osimage 'compute' has failed on node001, so other nodes boot version %s", bad, good))
 
 	c.luna("osimage", "rollback", "compute")
-	c.equal(c.redeploy(0, "%compute"), "node001: redeployed to version "+good+" through the BMC\nnode002: current")
+	c.equal(c.redeploy(0, "%compute"), "node001: redeployed to version "+good+" through the BMC\n"+
+		"  note: not checked for jobs, because the failed canary allows no login\nnode002: current")
 }
 
 func replacedKey(c *cluster, machines []*machine) {

@@ -170,7 +170,7 @@ func rolloutsWithoutIPv4(c *cluster) {
 	c.startMachines()
 	c.addRestartPrograms()
 	version := c.build("etc/second")
-	c.equal(c.redeploy(0, "*"), "node[001-002]: redeployed to version "+version+" through the BMC")
+	c.equal(c.redeploy(0, "*"), "node[001-002]: redeployed to version "+version+" by a reboot over SSH")
 	c.equal(c.redeploy(0, "*", "--force", "--kexec", "--check", "test -e /etc/second"), "node[001-002]: redeployed to version "+version+" by kexec")
 }
 

@@ -45,7 +45,8 @@ func TestLossOfAHead(t *testing.T) {
 	c.build("etc/second")
 	c.head = c.Heads[1]
 	c.startMachines()
-	c.shell(c.head, 0, "luna node redeploy node001") // with the key of the head: the new version locks out the key of the test
+	// Only the new version admits the key of the head, and it locks out the key of the test.
+	c.shell(c.head, 0, "luna node redeploy node001 --kill-jobs")
 	c.shell(lost, 0, "luna node sync node001")
 
 	lost.Agent.Kill9()

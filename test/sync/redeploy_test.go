@@ -9,14 +9,18 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/bmcsim"
@@ -31,10 +35,13 @@ var restartPrograms = map[string]string{
 [ "$1 $2 $3 $4" = '-s -l kernel --initrd=initrd' ] && cp kernel initrd /tmp && printf %s "${5#--command-line=}" >/tmp/args`,
 }
 
+// addRestartPrograms changes the image and the running nodes.
 func (c *cluster) addRestartPrograms() {
-	c.must(os.MkdirAll(c.path("tree/usr/local/sbin"), 0o755))
-	for name, text := range restartPrograms {
-		c.must(os.WriteFile(c.path("tree/usr/local/sbin/"+name), []byte("#!/bin/sh\n"+text+"\n"), 0o755))
+	for _, root := range append(lists.Map(c.nodes, func(n *node) string { return n.root }), c.path("tree")) {
+		c.must(os.MkdirAll(root+"/usr/local/sbin", 0o755))
+		for name, text := range restartPrograms {
+			c.must(os.WriteFile(root+"/usr/local/sbin/"+name, []byte("#!/bin/sh\n"+text+"\n"), 0o755))
+		}
 	}
 }
 
@@ -43,14 +50,20 @@ type machine struct {
 	*node
 	c     *cluster
 	bmc   *bmcsim.Sim
-	boots int
+	boots atomic.Int32 // since the first one
 }
 
 func (m *machine) run(ctx context.Context) {
 	for calls := 0; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) { // poll interval
 		how := strings.TrimSpace(read(m.root + "/tmp/restart"))
-		if n := len(m.bmc.Calls()); n > calls {
-			how, calls = "reset", n
+		if all := m.bmc.Calls(); len(all) > calls {
+			how = all[calls]
+			calls++
+		}
+		if how == "shutdown 1" {
+			m.sshd.Kill9()
+			m.bmc.SetPower(false)
+			continue
 		}
 		if how == "" {
 			continue
@@ -64,8 +77,7 @@ func (m *machine) run(ctx context.Context) {
 func (m *machine) restart(ctx context.Context, how string) (err error) {
 	m.sshd.Kill9()
 	old := m.root
-	m.boots++
-	m.root = m.c.path(fmt.Sprint(m.Name(), "-root", m.boots))
+	m.root = m.c.path(fmt.Sprint(m.Name(), "-root", m.boots.Add(1)))
 	if how == "kexec" {
 		err = m.startLoaded(ctx, old+"/tmp/")
 	} else {
@@ -153,21 +165,18 @@ func TestRedeploy(t *testing.T) {
 	c := newCluster(t, 2, 3, false)
 	machines := c.startMachines()
 	c.addRestartPrograms()
-	resets := func(want ...int) {
+	restarts := func(want ...int32) {
 		t.Helper()
-		var got []int
-		for _, m := range machines {
-			got = append(got, len(m.bmc.Calls()))
-		}
+		got := lists.Map(machines, func(m *machine) int32 { return m.boots.Load() })
 		if !slices.Equal(got, want) {
-			t.Errorf("the BMCs have restarted the nodes %v times, want %v", got, want)
+			t.Errorf("the nodes have restarted %v times, want %v", got, want)
 		}
 	}
 
 	version := c.build("etc/second")
-	c.equal(c.redeploy(0, "*", "--dry-run"), fmt.Sprintf("node001: canary, would get version %[1]s through the BMC\nnode[002-003]: batch 2, would get version %[1]s through the BMC", version))
-	resets(0, 0, 0)
-	c.equal(c.redeploy(0, "*"), "node[001-003]: redeployed to version "+version+" through the BMC")
+	c.equal(c.redeploy(0, "*", "--dry-run"), fmt.Sprintf("node001: canary, would get version %[1]s by a reboot over SSH\nnode[002-003]: batch 2, would get version %[1]s by a reboot over SSH", version))
+	restarts(0, 0, 0)
+	c.equal(c.redeploy(0, "*"), "node[001-003]: redeployed to version "+version+" by a reboot over SSH")
 	c.equal(c.redeploy(0, "*"), "node[001-003]: current")
 	c.equal(c.redeploy(0, "*", "--check", "test -e /etc/second"), "node[001-003]: current")
 	out := c.redeploy(1, "node001", "--check", "exit 3", "--timeout", "1s")
@@ -176,16 +185,16 @@ func TestRedeploy(t *testing.T) {
 	}
 	out, _ = c.head.Luna(t.Context(), "--timeout", "1s", "node", "redeploy", "node001", "--check", "exit 3") // the global option counts, too
 	c.contains(out, "node001: failed")
-	resets(1, 1, 1)
+	restarts(1, 1, 1)
 
 	good := c.build("etc/third")
 	c.write("node003-root1/tmp/locked", "")
 	c.write("operator.pem", c.luna("cluster", "credential", "olga", "--role", "operator")+"\n")
 	c.contains(c.redeploy(1, "*", "--kexec", "--server", "https://"+c.head.Addr.String(), "--credential", c.path("operator.pem")), "this needs the role admin")
 	c.equal(c.redeploy(0, "*", "--kexec", "--check", "test -e /etc/third"), fmt.Sprintf(`node[001-002]: redeployed to version %[1]s by kexec
-node003: redeployed to version %[1]s through the BMC
+node003: redeployed to version %[1]s by a reboot over SSH
   note: no kexec: load the kernel: kexec_file_load failed: Key was rejected by service`, good))
-	resets(1, 1, 2)
+	restarts(2, 2, 2)
 	c.contains(c.luna("node", "show", "node001", "--script", "boot"), "imgargs kernel "+read(c.path("node001-root1/tmp/args"))+" ||")
 
 	c.build("etc/broken")
@@ -203,9 +212,10 @@ node003: redeployed to version %[1]s through the BMC
 	forOldClient, err := c.client().Deployments(t.Context(), "node002", false)
 	c.must(err)
 	c.contains(forOldClient[0].Refusal, "the canary node001 has not come back healthy")
-	resets(2, 1, 2)
+	restarts(3, 2, 2)
 	c.luna(strings.Fields(report.Rollback[0])[1:]...)
 	c.contains(c.luna(strings.Fields(report.Rollback[1])[1:]...), "node001: redeployed to version "+good+" through the BMC")
+	c.equal(fmt.Sprint(machines[0].bmc.Calls(), machines[1].bmc.Calls(), machines[2].bmc.Calls()), "[shutdown 1 power 1] [] []")
 
 	c.luna("group", "set", "compute", "bmcsetup=")
 	c.equal(c.redeploy(0, "node002", "--force"), "node002: redeployed to version "+good+" by a reboot over SSH")
@@ -234,7 +244,7 @@ node003: redeployed to version %[1]s through the BMC
 func otherMachine(c *cluster, m *machine) {
 	const refusal = "another machine runs at the address of the node"
 	c.luna("group", "set", "compute", "bmcsetup=base")
-	resets := len(m.bmc.Calls())
+	boots := m.boots.Load()
 	for _, mac := range []string{"52:54:00:00:00:22", ""} {
 		c.luna("node", "set", "node003", "mac="+mac)
 		c.await("all heads know the change", func() bool {
@@ -246,10 +256,42 @@ func otherMachine(c *cluster, m *machine) {
 		_, err := c.client().Kexec(c.Context(), "node003") // as a released client
 		c.contains(fmt.Sprint(err), "has not booted with its present MAC address")
 	}
-	if isFile(m.root+"/tmp/kernel") || isFile(m.root+"/etc/slurm.conf") || len(m.bmc.Calls()) > resets {
-		c.Errorf("the earlier machine has got a kernel, a file or a reset: %v", m.bmc.Calls())
+	if isFile(m.root+"/tmp/kernel") || isFile(m.root+"/etc/slurm.conf") || m.boots.Load() > boots {
+		c.Errorf("the earlier machine has got a kernel, a file or a restart: %v", m.bmc.Calls())
 	}
 	c.luna("node", "set", "node003", "mac=52:54:00:00:00:03")
 	c.sync(0, "node003")
 	c.equal(read(m.root+"/etc/slurm.conf"), "8")
+}
+
+// TestBusyNode gives node001 a job. The nodes share their processes, so only node001 takes the owner for an ordinary user.
+func TestBusyNode(t *testing.T) {
+	c := newCluster(t, 1, 2, false)
+	const uid = 3999999999
+	c.write("node001-root/etc/login.defs", fmt.Sprintln("UID_MIN", uid))
+	c.write("node001-root/etc/passwd", read(c.path("node001-root/etc/passwd"))+fmt.Sprintf("alice:x:%d:100::/:/bin/sh\n", uid))
+	setups, err := c.client().Setups(t.Context(), "node001")
+	c.must(err)
+	machines := c.startMachines()
+	c.addRestartPrograms()
+	version := c.build("etc/second")
+
+	job := exec.CommandContext(t.Context(), "sleep", "1h")
+	job.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uid}}
+	c.must(job.Start())
+	const busy = "node001: busy: the node runs processes of alice"
+	c.contains(c.redeploy(1, "*", "--dry-run"), busy, "node002: canary")
+	c.contains(c.redeploy(1, "*"), busy, "node002: redeployed to version "+version, "--kill-jobs")
+	c.contains(c.redeploy(1, "node001", "--force", "--kexec"), busy)
+	s := c.openSession(t.Context(), setups.Nodes[0]) // as if the job had begun during the transfer
+	c.equal(fmt.Sprint(s.Kexec("quiet", []byte("kernel"), nil, nil, true)), "the node runs processes of alice")
+	s.Close()
+	c.contains(c.redeploy(1, "node002", "--force", "-i", c.path("user")), "node002: busy: cannot look for jobs: the node refuses your SSH keys")
+	c.contains(c.shell(c.head, 1, "luna node redeploy node001"), "node001: busy: cannot look for jobs: ") // without any key
+	if boots := machines[0].boots.Load(); boots > 0 || machines[1].boots.Load() != 1 {
+		t.Fatalf("the nodes have restarted %d and %d times", boots, machines[1].boots.Load())
+	}
+	c.equal(c.redeploy(0, "node001", "--kill-jobs"), "node001: redeployed to version "+version+" by a reboot over SSH")
+	c.must(job.Process.Kill())
+	_ = job.Wait() // reports the signal
 }

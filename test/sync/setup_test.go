@@ -38,6 +38,7 @@ chmod 600 etc/shadow etc/gshadow
 printf '%s\n' 'auth required pam_unix.so' 'account required pam_unix.so' 'session required pam_permit.so' >etc/pam.d/sshd
 printf '%s\n' 'echo Welcome; echo noise >&2' 'printf "no line break"' >root/.bashrc
 echo 'of the image' >etc/issue
+echo UID_MIN 4000000000 >etc/login.defs # the nodes see the processes of this machine, which are no jobs
 for key in "$2/.ssh/id_ed25519" "$2/user" etc/ssh/ssh_host_ed25519_key; do ssh-keygen -q -N '' -t ed25519 -f "$key"; done
 cp "$2/.ssh/id_ed25519.pub" root/.ssh/authorized_keys
 `
