@@ -218,24 +218,6 @@ components:
         - command
         - effect
       type: object
-    Aim:
-      additionalProperties: false
-      properties:
-        drafts:
-          description: try the newest version of a staged osimage, although it is not promoted
-          type: boolean
-        kept:
-          description: versions with which the rollout has begun
-          items:
-            $ref: "#/components/schemas/KeptVersion"
-          type:
-            - array
-            - "null"
-        version:
-          description: "draft to try in place of the newest one: its ID, or the beginning"
-          maxLength: 64
-          type: string
-      type: object
     ArmedNodes:
       additionalProperties: false
       properties:
@@ -1091,6 +1073,13 @@ components:
           description: number of live voters required for changes
           format: int64
           type: integer
+        rollouts:
+          description: running rollouts
+          items:
+            $ref: "#/components/schemas/RolloutStatus"
+          type:
+            - array
+            - "null"
         service:
           description: "nodes in service mode: they start a shell instead of an installation"
           items:
@@ -1150,6 +1139,9 @@ components:
           type: string
         kernver:
           description: version of the kernel
+          type: string
+        newer_kernel:
+          description: newer kernel that the version has installed, but does not boot
           type: string
       required:
         - id
@@ -1239,6 +1231,9 @@ components:
           description: address for SSH after the next boot
           format: ip
           type: string
+        admin:
+          description: the caller may try a draft
+          type: boolean
         bmc:
           description: Luna has an address and a login for the BMC of the node
           type: boolean
@@ -1263,9 +1258,6 @@ components:
         interfaces:
           $ref: "#/components/schemas/Interfaces"
           description: to compare with those of the node; missing if there is nothing to compare
-        keeps_data:
-          description: the disks of the node have a system or a file system that outlasts a restart
-          type: boolean
         localboot:
           description: the node boots from its own disk
           type: boolean
@@ -1384,6 +1376,21 @@ components:
           type: object
       required:
         - luna
+      type: object
+    Draft:
+      additionalProperties: false
+      properties:
+        id:
+          type: string
+        newest:
+          description: the osimage has no later build
+          type: boolean
+        text:
+          description: the ID with the author and the comment
+          type: string
+      required:
+        - id
+        - text
       type: object
     DutyStatus:
       additionalProperties: false
@@ -1845,7 +1852,7 @@ components:
             type: string
           type: object
         version:
-          description: ID of the version of the osimage that the nodes boot; by default the newest version, or the promoted one of a staged osimage
+          description: ID of the version of the osimage that the nodes boot; by default the version that is promoted for the group
           maxLength: 16
           type:
             - string
@@ -2086,7 +2093,7 @@ components:
           description: variables for the templates of files, with priority over those of the cluster
           type: object
         version:
-          description: ID of the version of the osimage that the nodes boot; by default the newest version, or the promoted one of a staged osimage
+          description: ID of the version of the osimage that the nodes boot; by default the version that is promoted for the group
           maxLength: 16
           type:
             - string
@@ -2342,6 +2349,13 @@ components:
             $ref: "#/components/schemas/Progress"
           description: running downloads by the name of the node; only nodes reporting to the head
           type: object
+        rollouts:
+          description: last messages of the rollouts that talk to the head
+          items:
+            $ref: "#/components/schemas/RolloutReport"
+          type:
+            - array
+            - "null"
         synced_index:
           description: up to this index, the applied Raft log entries survive a power failure
           format: int64
@@ -2431,15 +2445,23 @@ components:
           type:
             - array
             - "null"
+        unused_kernels:
+          description: versions that have a newer kernel installed than they boot
+          items:
+            $ref: "#/components/schemas/UnusedKernel"
+          type:
+            - array
+            - "null"
       required:
         - packages
         - unknown
+        - unused_kernels
       type: object
     ImageStatus:
       additionalProperties: false
       properties:
         draft:
-          description: newest version of a staged osimage, if no group has it yet
+          description: newest version, if no group has it yet
           type: string
         heads:
           description: heads with a copy of the version
@@ -2626,22 +2648,6 @@ components:
       required:
         - address
         - token
-      type: object
-    KeptVersion:
-      additionalProperties: false
-      properties:
-        draft:
-          description: the version was not promoted for the group when the rollout last asked
-          type: boolean
-        group:
-          format: int64
-          minimum: 0
-          type: integer
-        version:
-          type: string
-      required:
-        - group
-        - version
       type: object
     Kexec:
       additionalProperties: false
@@ -3295,7 +3301,7 @@ components:
             - string
             - "null"
         wanted_version:
-          description: "version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage, which is the promoted version of the group if the osimage is staged; empty if the node cannot boot a version"
+          description: "version for the next installation: the pin of the node or its group, or else the version of its turn in a rollout, or else the promoted version of its group"
           type: string
       required:
         - name
@@ -4076,8 +4082,11 @@ components:
           description: kernel options
           type: string
         kernver:
-          description: version of the kernel; a new osimage gets the newest kernel of the image directory. If you empty it, each build takes the newest kernel
+          description: version of the kernel that builds take; if it is empty, each build takes the newest kernel of the image directory
           type: string
+        kernver_confirmed:
+          description: set by Luna together with kernver; without it, kernver is from an earlier release, and the next build empties kernver or asks for a choice
+          type: boolean
         name:
           type: string
         path:
@@ -4089,9 +4098,6 @@ components:
           type:
             - string
             - "null"
-        staged:
-          description: nodes boot a new version only after a canary of their group has returned healthy with it, or after luna osimage promote
-          type: boolean
         tarball:
           description: SHA-256 of the root file system for the next boot of nodes
           type:
@@ -4115,9 +4121,6 @@ components:
           type:
             - array
             - "null"
-        withdrawn:
-          description: IDs of the versions that were rolled back with luna osimage rollback, comma separated
-          type: string
       required:
         - name
         - kernfile
@@ -4136,8 +4139,7 @@ components:
         - comment
         - source
         - digest
-        - withdrawn
-        - staged
+        - kernver_confirmed
       type: object
     OSImageSettings:
       additionalProperties: false
@@ -4172,8 +4174,11 @@ components:
           description: kernel options
           type: string
         kernver:
-          description: version of the kernel; a new osimage gets the newest kernel of the image directory. If you empty it, each build takes the newest kernel
+          description: version of the kernel that builds take; if it is empty, each build takes the newest kernel of the image directory
           type: string
+        kernver_confirmed:
+          description: set by Luna together with kernver; without it, kernver is from an earlier release, and the next build empties kernver or asks for a choice
+          type: boolean
         path:
           description: image directory (chroot), on the heads that have one
           type: string
@@ -4183,12 +4188,6 @@ components:
           type:
             - string
             - "null"
-        staged:
-          description: nodes boot a new version only after a canary of their group has returned healthy with it, or after luna osimage promote
-          type: boolean
-        withdrawn:
-          description: IDs of the versions that were rolled back with luna osimage rollback, comma separated
-          type: string
       required:
         - path
         - kernver
@@ -4201,8 +4200,7 @@ components:
         - comment
         - source
         - digest
-        - withdrawn
-        - staged
+        - kernver_confirmed
       type: object
     OtherDev:
       additionalProperties: false
@@ -4781,6 +4779,121 @@ components:
         - revoked
         - credential
       type: object
+    RolloutProgress:
+      additionalProperties: false
+      properties:
+        done:
+          description: number of nodes with a result
+          format: int64
+          minimum: 0
+          type: integer
+        failed:
+          description: number of these nodes that have failed
+          format: int64
+          minimum: 0
+          type: integer
+        nodes:
+          description: selected nodes. A message without nodes says that the rollout has ended
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        number:
+          description: number of the message; the highest one counts
+          format: int64
+          minimum: 1
+          type: integer
+        rollout:
+          description: random name of the rollout, as in POST /v1/turns
+          maxLength: 64
+          minLength: 1
+          type: string
+        since:
+          description: start of the rollout
+          format: date-time
+          type: string
+        versions:
+          description: target versions of the nodes, sorted
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - rollout
+        - number
+      type: object
+    RolloutReport:
+      additionalProperties: false
+      properties:
+        from:
+          description: origin of the message, as in the log
+          type: string
+        owner:
+          description: sender, as in the field by of the log
+          type: string
+        progress:
+          $ref: "#/components/schemas/RolloutProgress"
+      required:
+        - owner
+        - from
+        - progress
+      type: object
+    RolloutStatus:
+      additionalProperties: false
+      properties:
+        commands:
+          description: number of rollouts
+          format: int64
+          type: integer
+        done:
+          description: number of nodes with a result
+          format: int64
+          type: integer
+        failed:
+          description: number of these nodes that have failed
+          format: int64
+          type: integer
+        from:
+          description: address of the machine with the commands, or the name of the head
+          type: string
+        nodes:
+          description: selected nodes
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        owner:
+          description: who runs the rollouts, as in the field by of the log
+          type: string
+        since:
+          description: start of the oldest rollout
+          format: date-time
+          type: string
+        total:
+          description: number of selected nodes; a node counts once for each rollout
+          format: int64
+          type: integer
+        versions:
+          description: target versions of the nodes
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - owner
+        - from
+        - commands
+        - nodes
+        - versions
+        - since
+        - total
+        - done
+        - failed
+      type: object
     Rotation:
       additionalProperties: false
       properties:
@@ -4983,21 +5096,25 @@ components:
         blocks:
           description: the target version counts as failed until this canary has restarted and is healthy
           type: boolean
-        busy:
-          description: a rollout works on the node
-          type: boolean
+        change:
+          description: "what was new to the failed node: version, settings, values, lists or unknown"
+          type: string
         check:
           description: "test that the present boot has failed: login, scheduler, or the digest of a check"
           type: string
-        curable:
-          description: the last turn has no good result, and a restart may have another result
-          type: boolean
         damaged:
           description: the node has failed as a canary, so its hardware is probably not the cause
           type: boolean
         draft:
-          description: the version for the turn needs a canary that promotes it for the group
+          description: the target version needs a canary that promotes it for the group
           type: boolean
+        drafts:
+          description: drafts for the group, the newest first
+          items:
+            $ref: "#/components/schemas/Draft"
+          type:
+            - array
+            - "null"
         exact:
           description: the present boot has the target system, or will get it
           type: boolean
@@ -5012,30 +5129,14 @@ components:
           format: int64
           type: integer
         group:
-          description: group of the node; this and the following fields are missing for a pinned node
+          description: group of the node; this and the drafts are missing for a pinned node
           type: string
         health:
           $ref: "#/components/schemas/Health"
           description: what the node needs to be healthy
-        kept:
-          $ref: "#/components/schemas/KeptVersion"
-          description: target version of the group, for the aim of further requests
         keys:
           description: digest of the public SSH keys with which a rollout has last logged in
           type: string
-        known:
-          description: the node has had a turn, so the field health comes from the node itself
-          type: boolean
-        newer:
-          description: version of the node, if it has got a later build than the rollout keeps
-          type: string
-        open:
-          description: the last turn has no result
-          type: boolean
-        others:
-          description: number of other nodes that have come up with the version of the failure
-          format: int64
-          type: integer
         peers:
           description: some other running nodes of the group
           items:
@@ -5046,30 +5147,26 @@ components:
         proven:
           description: the target version is proven, perhaps with other settings
           type: boolean
-        recalled:
-          description: why the rollout cannot continue with the version that it keeps
-          type: string
         restored:
           description: version that the node ran at the time of a restored backup, until its next installation
           type: string
-        resumable:
-          description: the result of the open turn needs no further restart
-          type: boolean
         settings:
           description: what brings the settings of the node up to date, as in the field settings of a node
           type: string
-        staged:
-          description: the osimage is staged
-          type: boolean
-        suspect:
-          description: "probable cause of the failure: version, version-in-group, settings or machine"
+        state:
+          description: of the last turn
+          enum:
+            - fresh
+            - healthy
+            - restarting
+            - interrupted
+            - unverified
+            - failed
+            - retryable
           type: string
         system:
           $ref: "#/components/schemas/System"
           description: target system
-        unpromoted:
-          description: newest version, if it is a draft that the aim leaves out
-          type: string
         warnings:
           description: failed versions and settings that concern the node
           items:
@@ -5077,10 +5174,8 @@ components:
           type:
             - array
             - "null"
-        withheld:
-          description: newest version, if it has failed, so that a boot outside of a turn gets the last good version
-          type: string
       required:
+        - state
         - health
       type: object
     Status:
@@ -5605,9 +5700,6 @@ components:
     TurnRequest:
       additionalProperties: false
       properties:
-        aim:
-          $ref: "#/components/schemas/Aim"
-          description: selects the target versions; needs format 11
         batch:
           description: largest number of turns; 0 means no limit
           format: int64
@@ -5622,6 +5714,11 @@ components:
           description: digest of the command that tests each node
           maxLength: 64
           type: string
+        drafts:
+          additionalProperties:
+            type: string
+          description: IDs of the drafts that the rollout tries, by the name of the group; needs the role admin
+          type: object
         kexec:
           description: the rollout prefers kexec
           type: boolean
@@ -5681,10 +5778,6 @@ components:
         by_check:
           description: the node has not passed the check
           type: boolean
-        good_peer:
-          description: node of the group that runs the same version, and passes the failed test
-          maxLength: 255
-          type: string
         kexec:
           description: a kexec has begun
           type: boolean
@@ -5792,11 +5885,34 @@ components:
         - reason
         - nodes
       type: object
+    UnusedKernel:
+      additionalProperties: false
+      properties:
+        kernver:
+          description: kernel that the version boots
+          type: string
+        newer_kernel:
+          type: string
+        nodes:
+          description: hostlist
+          type: string
+        version:
+          description: ID of the version
+          type: string
+      required:
+        - version
+        - kernver
+        - newer_kernel
+        - nodes
+      type: object
     Version:
       additionalProperties: false
       properties:
         arch:
           description: architecture, such as amd64 or arm64; empty if it is unknown
+          type: string
+        author:
+          description: who has built the version; missing for a version of an earlier release
           type: string
         comment:
           description: note that was given to the build
@@ -5804,11 +5920,8 @@ components:
         created:
           format: date-time
           type: string
-        draft:
-          description: the osimage is staged, and the version is ready and waits for its first promotion
-          type: boolean
         failed_on:
-          description: hostlist of the nodes whose failures count against the version
+          description: hostlist of the canaries that have failed with the version
           type: string
         heads:
           description: heads with a verified copy
@@ -5822,9 +5935,6 @@ components:
         kernver:
           description: version of the kernel
           type: string
-        last_good:
-          description: nodes boot this version in place of a newer one that has failed, so the heads keep it
-          type: boolean
         old_initrd:
           description: the initrd was copied from the image directory, or built by the first release of Luna 2
           type: boolean
@@ -5840,18 +5950,12 @@ components:
         pinned_nodes:
           description: hostlist of the nodes whose field version has this ID
           type: string
-        promoted:
-          description: the osimage is staged, and the version has been promoted
-          type: boolean
         promoted_groups:
           description: hostlist of the groups whose promoted version this is now
           type: string
-        result:
-          description: "proven: a canary came back healthy with the version; failed: the version is the probable cause of a failure, in all groups or in some"
-          enum:
-            - proven
-            - failed
-          type: string
+        ready:
+          description: enough heads have a copy, so that nodes can boot the version
+          type: boolean
         running:
           description: hostlist of the nodes of the osimage that install or run the version
           type: string
@@ -5868,12 +5972,13 @@ components:
           format: int64
           type: integer
         state:
-          description: "replicating: not enough heads have a copy; ready: enough heads have a copy; boots: ready, and used for the next boot of nodes without a pin; withdrawn: only nodes with a pin boot the version"
+          description: "draft: never promoted; promoted: the version of a group, now or earlier; pinned: no group has it now, but a pin names it; failed: a canary has failed with it"
           enum:
-            - replicating
-            - ready
-            - boots
-            - withdrawn
+            - draft
+            - promoted
+            - pinned
+            - failed
+            - rolled-back
           type: string
         unpacked_size:
           description: size on the node in bytes
@@ -5886,6 +5991,7 @@ components:
         - unpacked_size
         - kernver
         - state
+        - ready
         - heads
         - sha256
       type: object
@@ -9215,19 +9321,12 @@ paths:
           schema:
             description: the caller is going to use kexec, which needs the role admin
             type: boolean
-        - description: the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system
+        - description: the field drafts of POST /v1/turns, as JSON
           explode: false
           in: query
-          name: turns
+          name: drafts
           schema:
-            description: the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system
-            type: boolean
-        - description: the field aim of POST /v1/turns, as JSON. Without it, the target is the version of an ordinary boot
-          explode: false
-          in: query
-          name: aim
-          schema:
-            description: the field aim of POST /v1/turns, as JSON. Without it, the target is the version of an ordinary boot
+            description: the field drafts of POST /v1/turns, as JSON
             type: string
       responses:
         "200":
@@ -10247,6 +10346,9 @@ paths:
                 force:
                   description: also build from an image directory that lacks the changes of another head
                   type: boolean
+                promote:
+                  description: promote the version for all groups, without a canary
+                  type: boolean
                 rebuild:
                   description: build the initrds even if nothing that goes into them has changed
                   type: boolean
@@ -10382,7 +10484,7 @@ paths:
               schema:
                 $ref: "#/components/schemas/Refusal"
           description: Error
-      summary: Promote a version of a staged osimage for all groups
+      summary: Promote a version of an osimage for all groups
       tags:
         - osimages
   /v1/osimages/{name}/rollback:
@@ -10400,12 +10502,12 @@ paths:
           required: true
           schema:
             type: string
-        - description: ID of the version, or its beginning; by default the newest earlier version that has run and has not failed
+        - description: ID of the version, or its beginning; by default the one that was promoted before
           explode: false
           in: query
           name: to
           schema:
-            description: ID of the version, or its beginning; by default the newest earlier version that has run and has not failed
+            description: ID of the version, or its beginning; by default the one that was promoted before
             type: string
       responses:
         "200":
@@ -10479,7 +10581,7 @@ paths:
                   format: int64
                   type: integer
                 version:
-                  description: ID of the version; by default the newest version that no rollback has withdrawn
+                  description: ID of the version; by default the newest version that is not rolled back
                   type: string
               type: object
       responses:
@@ -10679,6 +10781,9 @@ paths:
                   type: boolean
                 force:
                   description: also build from an image directory that lacks the changes of another head
+                  type: boolean
+                promote:
+                  description: promote the version for all groups, without a canary
                   type: boolean
                 rebuild:
                   description: build the initrds even if nothing that goes into them has changed
@@ -11283,6 +11388,28 @@ paths:
       summary: Restore a cluster from a backup on this head
       tags:
         - restore
+  /v1/rollouts:
+    post:
+      description: "Role: operator"
+      operationId: post-rollouts
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/RolloutProgress"
+        required: true
+      responses:
+        "204":
+          description: No Content
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show the progress of a rollout in the status for 30 seconds
+      tags:
+        - rollouts
   /v1/rotation:
     get:
       description: "Role: root"

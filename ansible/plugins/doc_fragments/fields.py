@@ -180,12 +180,6 @@ options:
   digest:
     description: "Digest of the source, recorded by luna osimage import. An empty text unsets it."
     type: str
-  withdrawn:
-    description: "IDs of the versions that were rolled back with luna osimage rollback, comma separated."
-    type: str
-  staged:
-    description: "Nodes boot a new version only after a canary of their group has returned healthy with it, or after luna osimage promote."
-    type: bool
   kernver_confirmed:
     description: "Set by Luna together with kernver; without it, kernver is from an earlier release, and the next build empties kernver or asks for a choice."
     type: bool
@@ -289,7 +283,7 @@ options:
     description: "Place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the disks of the layout) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs. An empty text unsets it."
     type: str
   version:
-    description: "ID of the version of the osimage that the nodes boot; by default the newest version, or the promoted one of a staged osimage. An empty text unsets it."
+    description: "ID of the version of the osimage that the nodes boot; by default the version that is promoted for the group. An empty text unsets it."
     type: str
   kernopts:
     description: "Kernel options, after those of the osimage."

@@ -71,8 +71,6 @@ FIELDS = {
         "comment": ("str", True, False),
         "source": ("str", True, False),
         "digest": ("str", True, False),
-        "withdrawn": ("str", False, False),
-        "staged": ("bool", False, False),
         "kernver_confirmed": ("bool", False, False),
     },
     "bmcsetup": {
