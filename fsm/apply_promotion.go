@@ -46,9 +46,10 @@ func holdsPromoted(tx *inventory.Tx, o *inventory.OSImage) bool {
 	})
 }
 
-// markInUse records that a node has come up with a version, so that later builds of its osimage are drafts.
-func markInUse(tx *inventory.Tx, version string) {
-	if old, exists := tx.Version(version); exists && !old.InUse {
+// markInUse records that a node has come up with an osimage, so that later builds are drafts. Each version has the mark, because any of
+// them can be deleted.
+func markInUse(tx *inventory.Tx, image inventory.ID) {
+	for _, old := range tx.SortedVersions(image) {
 		v := *old
 		v.InUse = true
 		tx.Put(&v)
@@ -69,8 +70,8 @@ func readyVersion(tx *inventory.Tx, o *inventory.OSImage, id string) (*inventory
 
 // markRolledBack marks versions of an osimage as rolled back, and removes the mark of one.
 func markRolledBack(tx *inventory.Tx, o inventory.OSImage, versions []string, but string) {
-	ids := slices.DeleteFunc(strings.Split(o.RolledBack, ","), func(id string) bool { return id == "" || id == but || slices.Contains(versions, id) })
-	o.RolledBack = strings.Join(append(ids, versions...), ",")
+	ids := slices.DeleteFunc(strings.Split(o.RolledBack, ","), func(id string) bool { return id == "" || slices.Contains(versions, id) })
+	o.RolledBack = strings.Join(slices.DeleteFunc(append(ids, versions...), func(id string) bool { return id == but }), ",")
 	tx.Put(&o)
 }
 
@@ -119,7 +120,7 @@ func rollBack(tx *inventory.Tx, c inventory.RollBack) error {
 	if c.To != "" && err != nil {
 		return err
 	}
-	markRolledBack(tx, *o, c.Versions, "")
+	markRolledBack(tx, *o, c.Versions, c.To)
 	editHistories(tx, o, func(g *inventory.Group) inventory.Promotions {
 		rest := *g
 		rest.Promoted = g.Promoted.Without(c.Versions...)
@@ -152,17 +153,26 @@ func rollBackGroup(tx *inventory.Tx, r inventory.GroupVersion) {
 	})
 }
 
-// followPromotions gives the history of its osimage to a group that is new, has changed its osimage or has lost all its versions. What an
-// undo brings back loses the versions that were rolled back meanwhile.
+// followPromotions gives the history of its osimage to a group that is new, has changed its osimage or has lost all its versions. It also
+// keeps rolled-back versions out of all histories, whether a rollback or an undo has changed the marks or the history.
 func followPromotions(tx *inventory.Tx) {
-	var images []*inventory.OSImage
+	var unconverted, marked []*inventory.OSImage
 	for was, is := range inventory.Changed[inventory.OSImage](tx) {
-		if was == nil && is != nil && is.Promoted == nil { // it has versions only after the undo of a deletion from before format 12
-			images = append(images, is)
+		switch {
+		case is == nil:
+		case was == nil && is.Promoted == nil: // it has versions only after the undo of a deletion from before format 12
+			unconverted = append(unconverted, is)
+		case was != nil && was.RolledBack != is.RolledBack:
+			marked = append(marked, is)
 		}
 	}
-	for _, o := range images {
+	for _, o := range unconverted {
 		storePromotions(tx, o)
+	}
+	for _, o := range marked {
+		editHistories(tx, o, func(g *inventory.Group) inventory.Promotions {
+			return g.Promoted.Without(strings.Split(o.RolledBack, ",")...)
+		})
 	}
 	var groups []inventory.Group
 	for _, is := range inventory.Changed[inventory.Group](tx) {
@@ -203,6 +213,9 @@ func keepPromotions(tx *inventory.Tx, before, after any) {
 	case *inventory.OSImage:
 		was, existed := before.(*inventory.OSImage)
 		now, exists := tx.OSImageByID(is.ID)
+		if exists && !existed { // the undo deletes the osimage with its builds
+			is.Promoted = now.Promoted
+		}
 		if !existed || !exists || !reflect.DeepEqual(was.OldPromotions, is.OldPromotions) {
 			return
 		}

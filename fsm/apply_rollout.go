@@ -4,7 +4,7 @@ import "github.com/clustervision/luna/inventory"
 
 func recordRollout(tx *inventory.Tx, c inventory.RecordRollout) error {
 	overtaken := inventory.Errorf(inventory.KindInUse, "node", "", "another rollout has just changed the records")
-	if len(c.Proofs) > 0 { // a canary begins or ends
+	if len(c.Proofs) > 0 && predates(tx, formatGroupVersions) { // a canary begins or ends
 		noteVersionsThatRan(tx)
 	}
 	for _, p := range c.Proofs {

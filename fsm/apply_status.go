@@ -66,7 +66,9 @@ func recordReport(tx *inventory.Tx, n *inventory.Node, s inventory.NodeStatus) {
 	tx.Put(&status)
 	learnFromStatus(tx, n, stored, s.Status)
 	if s.Stage == plan.StageSuccess && !s.Failed && !predates(tx, formatGroupVersions) {
-		markInUse(tx, history.Version(n, &status))
+		if v, exists := tx.Version(history.Version(n, &status)); exists && !v.InUse {
+			markInUse(tx, v.Image)
+		}
 	}
 }
 

@@ -172,7 +172,9 @@ func consistent(inv *inventory.Inventory) error {
 }
 
 func (s *state) consistent() error {
-	for _, check := range []func() error{s.checkNames, s.checkIDs, s.checkReferences, s.checkAddresses, s.checkRanges, s.checkRetired, s.checkUsed, s.checkContents} {
+	for _, check := range []func() error{
+		s.checkNames, s.checkIDs, s.checkReferences, s.checkAddresses, s.checkRanges, s.checkRetired, s.checkUsed, s.checkContents, s.checkHistories,
+	} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -653,6 +655,26 @@ func (s *state) checkUsed() error {
 		isOwn := slices.ContainsFunc(s.Owners, func(o inventory.Owner) bool { return o.Addr == u.Addr && o.ID == u.Holder })
 		if !isOwn && !u.Reserved {
 			return fmt.Errorf("%s has lost the used address %s, which is not reserved", u.Name, u.Addr)
+		}
+	}
+	return nil
+}
+
+// checkHistories verifies that the history of a group or an osimage has no version twice, and none that is rolled back.
+func (s *state) checkHistories() error {
+	for _, o := range s.OSImages {
+		histories := map[string]inventory.Promotions{"osimage " + o.Name: o.Promoted}
+		for _, g := range s.Groups {
+			if g.OSImage == o.ID {
+				histories["group "+g.Name] = g.Promoted
+			}
+		}
+		for owner, history := range histories {
+			for _, p := range history {
+				if o.IsRolledBack(p.Version) || len(history.Without(p.Version)) != len(history)-1 {
+					return fmt.Errorf("%s has the history %v, and %q is rolled back", owner, history, o.RolledBack)
+				}
+			}
 		}
 	}
 	return nil

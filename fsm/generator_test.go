@@ -213,17 +213,48 @@ func (g generator) optional(s string) *string {
 	return pick(g, []*string{nil, new(s)})
 }
 
+func (g generator) versionID() string {
+	return known(g, g.inv.Versions(), func(v *inventory.ImageVersion) string { return v.ID }, "0000000000000001", "0000000000000002")
+}
+
 func (g generator) version() inventory.Command {
-	id := g.one("0000000000000001", "0000000000000002", "0000000000000003")
-	switch g.between(0, 5) {
+	id, image := g.versionID(), g.imageName()
+	if v, exists := g.inv.Version(id); exists && g.between(0, 7) > 0 {
+		o, _ := g.inv.OSImageByID(v.Image)
+		image = o.Name
+	}
+	ofGroup := []inventory.GroupVersion{{Version: id}}
+	if group, exists := g.inv.Group(g.groupName()); exists {
+		ofGroup[0].Group = group.ID
+	}
+	switch g.between(0, 11) {
 	case 0:
 		return inventory.DeleteVersion{Version: id}
-	case 2:
-		return inventory.PromoteVersion{OSImage: g.imageName(), Version: id}
 	case 1:
 		return inventory.RecordHolder{Version: id, Head: g.one("h1", "h2"), Held: g.yes()}
+	case 2, 3:
+		return inventory.PromoteVersion{OSImage: image, Version: id}
+	case 4, 5:
+		return inventory.RollBack{OSImage: image, Versions: []string{id}, To: g.one("", g.versionID())}
+	case 6:
+		return inventory.RecordRollout{Promotions: ofGroup}
+	case 7:
+		return inventory.RecordRollout{Rollbacks: ofGroup}
+	case 8:
+		return inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: g.nodeName(), Stage: "install.success", Version: id, Time: epoch, Head: "h1"}}}
 	}
-	return g.publish(id, g.imageName(), epoch.Add(time.Duration(g.between(0, 9))*time.Minute))
+	c := g.publish(fmt.Sprintf("%016x", g.between(1, 5)), image, epoch.Add(time.Duration(g.between(0, 9))*time.Minute))
+	if g.yes() {
+		return promoting(c)
+	}
+	return c
+}
+
+// promoting returns a build that asks for its promotion.
+func promoting(build inventory.Command) inventory.Command {
+	c := build.(inventory.PublishVersion)
+	c.Promote = true
+	return c
 }
 
 func (generator) publish(id, image string, at time.Time) inventory.Command {

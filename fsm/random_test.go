@@ -68,6 +68,23 @@ func TestRandomCommands(t *testing.T) {
 	})
 }
 
+// TestRandomVersions makes the checks of run.step for sequences about versions, which are too rare among all commands.
+func TestRandomVersions(t *testing.T) {
+	seeded.Halve(t)
+	rapid.Check(t, func(t *rapid.T) {
+		r := &run{site: newSite(t), t: t}
+		r.addObjects()
+		for range 25 {
+			g := generator{t, r.View()}
+			r.step(pick(g, []func() inventory.Command{
+				g.version, g.version, g.version, g.version, g.version, g.group, r.undo, r.undo, r.undoLast,
+				func() inventory.Command { return kit.ChangeGroup{Name: g.groupName(), OSImage: new(g.imageName())} },
+				func() inventory.Command { return kit.Delete("group", g.groupName()) },
+			})())
+		}
+	})
+}
+
 // TestRareCommands makes the checks of run.step for commands that random sequences seldom get accepted.
 func TestRareCommands(t *testing.T) {
 	once := rapid.MakeFuzz(func(t *rapid.T) {
@@ -347,7 +364,7 @@ func (r *run) checkUndo(c inventory.Command, result inventory.Result, before *st
 func (r *run) draw() inventory.Command {
 	g := generator{r.t, r.View()}
 	kinds := []func() inventory.Command{
-		g.network, g.network, g.changeNetwork, g.changeNetwork, g.osimage, g.osimage, g.version, g.bmcsetup,
+		g.network, g.network, g.changeNetwork, g.changeNetwork, g.osimage, g.osimage, g.version, g.version, g.version, g.bmcsetup,
 		g.group, g.group, g.changeGroup, g.changeGroup, g.changeGroup, g.nodes, g.nodes, g.changeNodes, g.changeNodes, g.changeNodes,
 		g.switches, g.otherdevs, g.rename, g.remove, g.remove, g.head, g.lease, g.lease, g.cluster, g.contents, g.contents,
 		r.undo, r.undoLast, r.document, r.document, r.document, r.mesh, r.mesh, r.mesh,

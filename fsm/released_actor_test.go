@@ -98,7 +98,7 @@ func (a *storyActor) act(word string) {
 	}
 	word, suffix, _ := strings.Cut(word, ":")
 	back, _ := strconv.Atoi(suffix)
-	if word == "pack" {
+	if word == "pack" || word == "pack-promote" {
 		a.builds++
 	}
 	version := fmt.Sprintf("%016x", max(0, a.builds-back))
@@ -144,6 +144,8 @@ var storyDocuments = map[string]string{
 	"service":       `{"nodes": {"n1": {"service": true}}}`,
 	"netboot":       `{"nodes": {"n1": {"localboot": false, "service": false}}}`,
 	"move":          `{"groups": {"other": {"osimage": "compute"}}, "nodes": {"n1": {"group": "other"}}}`,
+	"move-back":     `{"nodes": {"n1": {"group": "compute"}}}`,
+	"other-image":   `{"groups": {"compute": {"osimage": "spare"}}}`,
 	"disk":          `{"groups": {"compute": {"root": "disk"}}}`,
 	"tmpfs":         `{"groups": {"compute": {"root": "tmpfs"}}}`,
 	"layout":        `{"groups": {"compute": {"disks": "- partitions: [{mount: /, size: 5G}, {mount: /data, keep: true}]"}}}`,
@@ -182,6 +184,7 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 		"cancel":       inventory.ReinstallNodes{Nodes: nodes, Cancel: true},
 		"claim":        inventory.ClaimNode{Node: "n1", MAC: "52:54:00:00:00:03", Replaces: "52:54:00:00:00:01"},
 		"delete":       kit.Delete("node", "n1"),
+		"delete-other": kit.Delete("group", "other"),
 		"undo":         inventory.UndoChange{Entry: a.entries[max(0, len(a.entries)-1-back)]},
 		"restore":      inventory.AdoptCluster{Head: inventory.Head{Name: "h1", Key: "new", Address: addr("10.30.255.254")}, Forget: true},
 		"pack":         generator{}.publish(version, "compute", a.now),
@@ -199,8 +202,11 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 		"moved-join":   inventory.AdmitHead{Invite: "t", Secret: secret, Head: moved},
 		"moved-adopt":  inventory.AdoptCluster{Head: moved},
 		"remove-head":  inventory.RemoveHead{Name: "h2"},
-		"promote":      inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: version}},
-		"promote-back": inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: version, Except: []inventory.ID{1}}, RolledBack: new("00000000000000ff")},
+		"promote":      inventory.PromoteVersion{OSImage: "compute", Version: version},
+		"roll-back":    inventory.RollBack{OSImage: "compute", Versions: []string{version}},
+		"roll-back-to": inventory.RollBack{OSImage: "compute", Versions: []string{fmt.Sprintf("%016x", a.builds)}, To: version},
+		"pack-promote": promoting(generator{}.publish(version, "compute", a.now)),
+		"promote-back": inventory.PromoteVersion{OSImage: "compute", Version: version, Except: []inventory.ID{1}, RolledBack: new("00000000000000ff")},
 		"drop":         inventory.DeleteVersion{Version: version},
 	}[word]
 }
@@ -245,6 +251,7 @@ func (a *storyActor) recordCommands(version string) map[string]inventory.Command
 		"first-plan":      inventory.RecordStatus{Sent: []inventory.SentRecord{{Node: n.ID, Part: inventory.SentPlan, Boot: boot, At: a.now, Addresses: first}}},
 		"proven":          trial(inventory.Trial{BackAndHealthy: true}),
 		"canary-promotes": inventory.RecordRollout{Promotions: []inventory.GroupVersion{{Group: n.Group, Version: version}}},
+		"group-fails":     inventory.RecordRollout{Rollbacks: []inventory.GroupVersion{{Group: n.Group, Version: version}}},
 		"holds":           inventory.RecordRollout{Attempts: []inventory.Attempt{{Node: n.ID, Revision: inv.Attempt(n.ID).Revision, System: inventory.System{Version: version}, Open: true, Holds: true}}},
 		"unjudged":        failure(inventory.Failure{}),
 		"failed":          failure(inventory.Failure{Suspect: inventory.SuspectVersion}),

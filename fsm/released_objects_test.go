@@ -45,7 +45,7 @@ func objectStories() []string {
 		"fixed other-card taken-card take-card undo swap-cards undo card undo delete taken-card undo:1 undo undo:3 no-card other-card",
 		// Accounts and kernel options.
 		"accounts dates no-key add-key add-keys remove-key rename-user rename-group rename-root undo undo:2 undo:4",
-		"kernopts more-kernopts fewer-kernopts more-kernopts undo",
+		"kernopts more-kernopts fewer-kernopts more-kernopts undo kernel",
 		// An address of a node and of a lease.
 		"fixed delete range lease" + expiry + "applied",
 		"fixed delete range lease no-range applied" + expiry,
@@ -103,6 +103,7 @@ var objectDocuments = map[string]string{
 	"kernopts":       `{"osimages": {"compute": {"kernopts": "a=1 b"}}, "groups": {"compute": {"kernopts": "a=1 b"}}, "nodes": {"n1": {"kernopts": "a=1 b"}}}`,
 	"more-kernopts":  `{"osimages": {"compute": {"kernopts+": "a=2 b c=\"x y\""}}, "groups": {"compute": {"kernopts+": "a=2 b"}}, "nodes": {"n1": {"kernopts+": "b a=1"}}}`,
 	"fewer-kernopts": `{"osimages": {"compute": {"kernopts-": "c=\"x y\""}}, "groups": {"compute": {"kernopts-": "a"}}, "nodes": {"n1": {"kernopts-": "b"}}}`,
+	"kernel":         `{"osimages": {"compute": {"kernver": "6.2", "kernver_confirmed": true}}}`,
 	"fixed":          `{"nodes": {"n1": {"group": "compute", "mac": "52:54:00:00:00:01", "interfaces": {"BOOTIF": {"4": "10.30.77.7"}}}}}`,
 	"range":          `{"networks": {"cluster": {"dhcp_range": "10.30.77.7-10.30.77.8"}}}`,
 	"no-range":       `{"networks": {"cluster": {"dhcp_range": "10.30.8.1-10.30.8.9"}}}`,

@@ -74,6 +74,15 @@ func ruleStories() []string {
 		"stage" + build + "withdraw promote undo:1 promote-back unstage undo 1h pack promote hold promote repack:2 restore" + build,
 		"proven" + build + "failed-in-group stage image-options" + build + "holds canary-promotes undo:2 undo" + builds,
 		"1h pack stage hold spare stage-spare pack-spare:9 delete-spare undo",
+		// Drafts, the histories of groups, and rollbacks.
+		build + diskless + build + "drop:1 move canary-promotes canary-promotes promote undo promote:1" + builds + "drop:4 1h pack-promote promote hold" + builds,
+		diskless + build + "promote roll-back roll-back:1 undo undo repack promote move undo:1" + build + "promote" + build + "roll-back-to:2 roll-back-to:9",
+		diskless + build + "promote move group-fails group-fails move-back group-fails canary-promotes repack:1 canary-promotes:1 restore" + build,
+		diskless + "move move-back" + build + "promote delete-other image-options roll-back undo:2 undo:2 spare other-image pack-spare:9 undo:1",
+		"spare pack-spare:9 undo:1 undo" + diskless + build + "roll-back 1h pack-promote:1 lose:1 promote",
+		// The conversion to the histories of groups.
+		diskless + "1s up" + build + "withdraw" + build + "failed image-options upgrade undo undo:3 drop" + build + "promote roll-back",
+		diskless + "1s up stage move" + build + "canary-promotes" + build + "spare pack-spare:9 delete-spare upgrade undo undo:5 roll-back:1",
 		// Settings that nodes have received, with records in any order.
 		"sent-script 1s sent-plan sent-sync" + diskless + "sent-sync 1s sent-script 1s other-plan" + diskless + "sent-plan -2s other-script sent-plan",
 		"sent-plan" + diskless + diskless + "sent-sync restore 1s up address script sent-script begin delete sent-plan",

@@ -33,22 +33,21 @@ func convertTo12(tx *inventory.Tx) {
 // storePromotions converts an osimage with its groups. The osimage is in use if one of their nodes has ever been installed.
 func storePromotions(tx *inventory.Tx, o *inventory.OSImage) {
 	editHistories(tx, o, before12(tx).Promotions)
-	versions := tx.SortedVersions(o.ID)
-	isInUse := slices.ContainsFunc(versions, func(v *inventory.ImageVersion) bool { return v.HasRun })
+	isInUse := slices.ContainsFunc(tx.SortedVersions(o.ID), func(v *inventory.ImageVersion) bool { return v.HasRun || tx.Proof(v.ID).HasReturn() })
 	for _, g := range tx.GroupsOf(o.ID) {
 		for n := range tx.NodesOf(g.ID) {
 			isInUse = isInUse || tx.FinishedBoots(n.ID) > 0
 		}
 	}
-	if isInUse && len(versions) > 0 {
-		markInUse(tx, versions[0].ID)
+	if isInUse {
+		markInUse(tx, o.ID)
 	}
 }
 
 // noteVersionsThatRan sets HasRun for the versions that nodes run well. Answers to pings are weak evidence, so a version does not
 // count while more nodes have yet to leave an older one. The function reads all nodes.
 func noteVersionsThatRan(tx *inventory.Tx) {
-	if predates(tx, formatFailedVersions) || !predates(tx, formatGroupVersions) {
+	if predates(tx, formatFailedVersions) {
 		return
 	}
 	runners := map[string]int{}
@@ -94,7 +93,7 @@ func otherGroups(tx *inventory.Tx, image, but inventory.ID) (others []inventory.
 // promote11 stores a promotion, and forgets those of deleted versions.
 func promote11(tx *inventory.Tx, image inventory.ID, p inventory.OldPromotion) {
 	old, _ := tx.OSImageByID(image)
-	all := slices.DeleteFunc(slices.Clone(old.OldPromotions), func(earlier inventory.OldPromotion) bool {
+	all := slices.DeleteFunc(slices.Clone(*cmp.Or(old.OldPromotions, new([]inventory.OldPromotion))), func(earlier inventory.OldPromotion) bool {
 		_, exists := tx.Version(earlier.Version)
 		return !exists
 	})
@@ -103,7 +102,7 @@ func promote11(tx *inventory.Tx, image inventory.ID, p inventory.OldPromotion) {
 		all = all[:last]
 	}
 	o := *old
-	o.OldPromotions = append(all, p)
+	o.OldPromotions = new(append(all, p))
 	tx.Put(&o)
 }
 
@@ -188,7 +187,8 @@ func promotePresentVersions(tx *inventory.Tx, o *inventory.OSImage) {
 
 // keptBefore12 returns the versions that stay: the boot version and all newer ones, the two before it, the ways back and the last good one.
 func keptBefore12(tx *inventory.Tx, o *inventory.OSImage) []*inventory.ImageVersion {
-	versions := tx.SortedVersions(o.ID)
+	versions := slices.Collect(tx.VersionsOf(o.ID))
+	slices.SortStableFunc(versions, func(a, b *inventory.ImageVersion) int { return b.Compare(a) }) // unlike SortedVersions, if times are equal
 	boot := before12(tx).Target(o, 0)
 	if o.Staged { // otherwise the drafts would pile up
 		unstaged := *o

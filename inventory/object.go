@@ -116,7 +116,7 @@ type OSImage struct {
 	ID   ID     `json:"id"`
 	Name string `json:"name"`
 	OSImageSettings
-	OldPromotions []OldPromotion `json:"promotions,omitempty" since:"11"` // see Before12
+	OldPromotions *[]OldPromotion `json:"promotions,omitempty" since:"11"` // see Before12
 	// Promoted has the promotions for any group. A new group begins with them.
 	Promoted Promotions `json:"promoted,omitempty" since:"12"`
 }
@@ -193,7 +193,7 @@ type ImageVersion struct {
 	// Ready is set when enough heads hold the version, and remains set.
 	Ready  bool `json:"ready"`
 	HasRun bool `json:"has_run,omitempty" since:"10"` // see Before12
-	// InUse reports that a node has finished an installation with this version or an earlier one of its osimage.
+	// InUse reports that a node has finished an installation with any version of this osimage.
 	InUse bool `json:"in_use,omitempty" since:"12"`
 	// Author is who has built the version last, as the log names people.
 	Author string `json:"author,omitempty" since:"12"`

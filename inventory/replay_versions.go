@@ -36,7 +36,10 @@ func (old Before12) Candidates(o *OSImage, group ID) []*ImageVersion {
 
 // PromotedVersions returns the versions that were promoted for a group, the latest promotion first.
 func (old Before12) PromotedVersions(o *OSImage, group ID) (all []*ImageVersion) {
-	for _, p := range slices.Backward(o.OldPromotions) {
+	if o.OldPromotions == nil {
+		return nil
+	}
+	for _, p := range slices.Backward(*o.OldPromotions) {
 		v, exists := old.Inventory.Version(p.Version)
 		if exists && v.Image == o.ID && !slices.Contains(p.Except, group) && !slices.Contains(all, v) {
 			all = append(all, v)
