@@ -30,7 +30,7 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) (reverts remedies) 
 			f.Evidence = append(f.Evidence, fmt.Sprintf("the node has booted version %s, and version %s before", version, before))
 		}
 		if !isPinned(n) && (n.isUpgrade(o) || slices.ContainsFunc(effects, isBuild)) {
-			back = rollback(n)
+			back = rollback(n, o)
 		}
 	}
 	if o.others > 0 && slices.Contains(fields, outdated.Build) {
@@ -103,7 +103,7 @@ func (n *node) effectiveFields(fields []string) []string {
 		return slices.DeleteFunc(fields, func(f string) bool { return !slices.Contains(strings.Fields(addressFields), f) })
 	}
 	if n.image != nil && slices.Contains(fields, "version") {
-		fields = append(fields, outdated.Build)
+		fields = append(fields, outdated.Build, outdated.Promoted)
 	}
 	script := strings.TrimPrefix(n.status.Stage, "install.")
 	if slices.Contains(fields, script) && n.state.State != state.Looping {

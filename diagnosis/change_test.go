@@ -16,6 +16,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/rollout/canary"
 	"github.com/clustervision/luna/rollout/outdated"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -145,16 +146,19 @@ func (s *story) step(text string) {
 	case text == "local":
 		s.boot(fromDisk)
 		s.ago -= 2 * time.Hour
-	case text == "pack", text == "pack-first":
+	case text == "pack", text == "pack-first", text == "draft":
 		v := *s.wanted()
 		v.ID = fmt.Sprintf("%016d", s.index)
 		if text == "pack-first" {
 			v.ID = firstVersion
 		}
-		s.do(s.t, s.ago, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v})
+		s.do(s.t, s.ago, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v, Promote: text != "draft"})
+	case text == "promote":
+		s.do(s.t, s.ago, inventory.PromoteVersion{OSImage: "compute", Version: s.View().SortedVersions(s.wanted().Image)[0].ID})
 	case text == "rollback":
-		r, _ := inventory.RollbackOf(s.View(), "compute", "")
-		s.do(s.t, s.ago, r.Command())
+		o, _ := s.View().OSImage("compute")
+		r, _ := canary.RollbackOf(s.View(), o, "")
+		s.do(s.t, s.ago, r)
 	case slices.Contains([]string{"healthy", "failed", "failed-check", "no-boot"}, text):
 		s.record(text)
 	case text == "rename":
@@ -257,6 +261,8 @@ func TestChangesBeforeAMissingSSHServer(t *testing.T) {
 		"a pin":                     {"1m pack 2h pin 2m", "pin", "luna undo 6", "rollback"},
 		"the end of a pin":          {"1m pin pack 2h unpin 2m", "unpin", "luna undo 7", ""},
 		"a pack behind a pin":       {"2h pack pin mode 2m", "mode", "", "version"},
+		"a draft":                   {"2h draft mode 2m", "mode", "", "rollback"},
+		"a promotion":               {"1m draft 2h promote 2m", "promote", "luna osimage rollback compute --to " + firstVersion, ""},
 		"a rollback":                {"1m pack 2h rollback 2m", "rollback", "luna undo 6", "rollback"},
 		"back to a good version":    {"2h pack 2h rollback mode 2m", "mode", "", "rollback"},
 		"a pack without an entry":   {"1m pack 2h pack-first 2m", "", "luna osimage rollback compute", ""},

@@ -208,7 +208,6 @@ var scenes = []scene{
 	{rule: "no-dhcp-head", reports: dhcpOnly, facts: func(f *Facts) { f.Cluster.Heads = []api.Head{{Name: "h1", State: "failed"}} }},
 	{rule: "wrong-node-pin", document: `{"nodes": {"node001": {"version": "9999999999999999"}}}`, reports: failed(inventory.StageRequest, "node 'node001' has version=9999999999999999"), state: state.Failed},
 	{rule: "wrong-group-pin", document: `{"groups": {"compute": {"version": "9999999999999999"}}}`, reports: failed(inventory.StageRequest, "group 'compute' has version=9999999999999999"), state: state.Failed},
-	{rule: "all-withdrawn", document: `{"osimages": {"compute": {"withdrawn": "0123456789abcdef"}}}`, reports: failed(inventory.StageRequest, "all versions of osimage 'compute' are withdrawn"), state: state.Failed},
 	{rule: "image-not-packed", document: `{"groups": {"compute": {"osimage": "empty"}}}`, reports: failed(inventory.StageRequest, "osimage 'empty' is not built"), state: state.Failed},
 	{rule: "memory", reports: failed(plan.StagePartScript, "the installation needs 271 MiB of memory, but only 166 of 900 MiB are free"), state: state.Failed},
 	{rule: "disk-missing", document: `{"groups": {"compute": {"partscript": "wipefs -a /dev/nvme0n1"}}}`, reports: failed(plan.StagePartScript, "wipefs: error: /dev/nvme0n1: No such file or directory\nthe partscript failed: exit status 1"), state: state.Failed},

@@ -158,12 +158,17 @@ func TestImageNotReplicated(t *testing.T) {
 
 func TestNotPromoted(t *testing.T) {
 	c := newCluster(t)
-	c.change(t, time.Hour, `{"osimages": {"compute": {"staged": true}}}`)
+	c.report(t, time.Hour, inventory.Status{Stage: plan.StageSuccess, Version: firstVersion})
 	artifact := inventory.Artifact{SHA256: strings.Repeat("b", 64), Size: 1, Descriptor: []byte("{}")}
 	c.do(t, time.Minute, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: inventory.ImageVersion{
 		ID: "1123456789abcdef", Created: now, KernVer: "6.1", Root: artifact, Kernel: artifact, Initrd: artifact,
 	}})
-	c.change(t, time.Second, `{"osimages": {"compute": {"withdrawn": "0123456789abcdef"}}}`)
+	c.report(t, time.Minute, inventory.Status{Stage: inventory.StageAddress})
+	// After a restore, the heads have got only the draft back.
+	head, _ := c.View().Head("h1")
+	c.do(t, time.Second, inventory.AdoptCluster{Head: inventory.Head{Name: "h1", Key: "new", Address: head.Address}, Forget: true})
+	c.do(t, time.Second, inventory.RecordHolder{Version: "1123456789abcdef", Head: "h1", Held: true})
+	c.do(t, time.Second, inventory.AssignDuties{DHCP: map[string]string{"cluster": "h1"}})
 	f := ruleFor(t, "not-promoted", c.explain(state.NodeState{State: state.New}))
 	if !strings.Contains(fmt.Sprint(f.Remedies), "luna osimage promote compute") {
 		t.Errorf("remedies %v", f.Remedies)

@@ -75,11 +75,11 @@ func TestRetriesBeforeTheFirstPing(t *testing.T) {
 	}
 }
 
-// blame adds a suspect to the last failure of node001.
-func (s *story) blame(suspect inventory.Suspect) {
+// blame says what was new to node001 at its last failure.
+func (s *story) blame(change string) {
 	n, _ := s.View().Node("node001")
 	attempt := s.View().Attempt(n.ID)
-	attempt.Failure.Suspect = suspect
+	attempt.Failure.Change, attempt.Failure.Group = change, n.Group
 	proof := s.View().Proof(s.version)
 	proof.Trials = []inventory.Trial{{Canaries: []inventory.Canary{{Node: n.ID, Failure: attempt.Failure}}}}
 	s.do(s.t, s.ago, inventory.RecordRollout{Proofs: []inventory.Proof{proof}, Attempts: []inventory.Attempt{attempt}})
@@ -99,7 +99,7 @@ func TestVersionOfOtherNodesIsNotSuspected(t *testing.T) {
 	s := newStory(t, "2h", "pack", "1m", "failed")
 	s.runOn("node002")
 	s.runOn("node003")
-	s.blame(inventory.SuspectMachine)
+	s.blame("")
 	f := s.finding("failed-redeployment", state.Up)
 	evidence := "2 other nodes run version " + s.version + ": suspect the machine"
 	if s.blamed(f) != "" || strings.Contains(fmt.Sprint(f.Remedies), "rollback") || !slices.Contains(f.Evidence, evidence) {
@@ -121,7 +121,7 @@ func TestProvenVersionIsNotSuspected(t *testing.T) {
 func TestNodeWithAFailedVersion(t *testing.T) {
 	s := newStory(t, "2h", "pack", "1m", "failed")
 	s.runOn("node002")
-	s.blame(inventory.SuspectVersion)
+	s.blame(inventory.ChangesVersion)
 	up := state.NodeState{Name: "node002", State: state.Up, Up: true}
 	facts := Facts{Now: now, Inventory: s.View(), Selected: []string{up.Name}, States: []state.NodeState{up}}
 	if f := ruleFor(t, "failed-change", Explain(facts)); !strings.HasSuffix(f.Cause, "the canary node001") {

@@ -41,7 +41,7 @@ func lacksPromotion(n *node) *match {
 }
 
 // versionFields are the settings that have an effect only through the version of a boot.
-var versionFields = []string{outdated.Build, "version", "kernver", "dracutmodules"}
+var versionFields = []string{outdated.Build, outdated.Promoted, "version", "kernver", "dracutmodules"}
 
 func isBuild(e outdated.Edit) bool { return e.Field == outdated.Build }
 
@@ -123,16 +123,27 @@ func (n *node) installing(redeploy finding.Advice) remedies {
 }
 
 // rollback returns the commands against a problem that has begun with a build.
-func rollback(n *node) remedies {
-	if n.state.Outdated { // the version was a draft, or has been replaced
-		effect := "install version " + n.state.Target + " in place of the version with the problem"
+func rollback(n *node, o onset) remedies {
+	inv := n.site.Inventory
+	promoted := inv.PromotedVersions(n.group)
+	if promoted == nil {
+		return nil
+	}
+	// A draft or a replaced version needs no rollback, which would take a good version from the other nodes.
+	isOther := len(n.boots) > 0 && !slices.Contains([]string{"", promoted[0].ID}, n.boots[len(n.boots)-1].Version)
+	if n.state.Outdated || isOther {
+		effect := "install version " + promoted[0].ID + " in place of the version with the problem"
 		if n.state.State == state.Up {
 			return n.installing(try("luna node redeploy {nodes}", effect, restarts))
 		}
 		return remedies{try("lpower {nodes} reset", effect, restarts, needsBMC)}
 	}
-	if command := canary.Rollback(n.site.Inventory, n.group, n.Node); command != "" {
-		return remedies{try(command, "let the nodes boot the version that was promoted for them before", ofImage)}
+	if len(promoted) < 2 {
+		return nil
 	}
-	return nil
+	// The previous version may have the problem too.
+	to := 1 + max(0, slices.IndexFunc(promoted[1:], func(v *inventory.ImageVersion) bool { return o.worked[v.ID] }))
+	g := *n.group
+	g.Promoted = inventory.Promotions{{Version: promoted[to].ID}, {Version: promoted[0].ID}}
+	return remedies{try(canary.Rollback(inv, &g, n.Node), "let the nodes boot the earlier version "+promoted[to].ID, ofImage)}
 }

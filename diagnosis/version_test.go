@@ -17,13 +17,15 @@ func TestVersionsAndOptions(t *testing.T) {
 	const good, second, third = "0123456789abcdef", "2222222222222222", "3333333333333333"
 	for name, tc := range map[string]struct {
 		builds   []string
+		isDraft  bool
 		document string
 		wanted   string // of an outdated node
 		want     string
 	}{
-		"a pack":             {builds: []string{second}, want: "luna osimage rollback compute"},
-		"two packs":          {builds: []string{second, third}, want: "luna osimage rollback compute"}, // passes over the version that has not run
+		"a pack":             {builds: []string{second}, want: "luna osimage rollback compute --to " + good},
+		"two packs":          {builds: []string{second, third}, want: "luna osimage rollback compute --to " + good}, // passes over the version that has not run
 		"after the rollback": {builds: []string{second}, wanted: good, want: "lpower node001 reset"},
+		"a draft":            {builds: []string{second}, isDraft: true, want: "lpower node001 reset"},
 		"a pin":              {builds: []string{second}, document: `{"nodes": {"node001": {"version": "` + second + `"}}}`, want: "luna undo 5"},
 		"options of a node":  {document: `{"nodes": {"node001": {"kernopts": "mem=96M"}}}`, want: "luna undo 4"},
 		"options of a group": {document: `{"groups": {"compute": {"kernopts": "mem=96M"}}}`, want: "luna undo 4"},
@@ -39,7 +41,7 @@ func TestVersionsAndOptions(t *testing.T) {
 				first, _ := c.View().Version(good)
 				v := *first
 				v.ID, v.Created, version = id, now.Add(-ago), id
-				c.do(t, ago, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v})
+				c.do(t, ago, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v, Promote: !tc.isDraft})
 			}
 			c.change(t, time.Hour, tc.document)
 			for ago := 20 * time.Minute; ago > 10*time.Minute; ago -= 3 * time.Minute {

@@ -91,7 +91,7 @@ func (e Edit) byField(before, after reflect.Value) (all []Edit) {
 		e.Field = cmp.Or(label, name)
 		e.field = f
 		switch {
-		case name == "":
+		case name == "", name == Promoted && e.Entry.Verb == "publish-version": // the build stands for its promotion
 		case e.Field == Vars:
 			all = append(all, e.byVariable(was.Interface().(inventory.Vars), is.Interface().(inventory.Vars))...)
 		case !reflect.DeepEqual(was.Interface(), is.Interface()):

@@ -16,7 +16,8 @@ const (
 	Accounts = "accounts"
 	Vars     = "vars" // have an effect only through the files
 	Build    = "pack"
-	Boot     = "boot" // the whole boot script and the whole plan, apart from the BMC
+	Promoted = "promoted" // the version of the group, after a promotion or a rollback
+	Boot     = "boot"     // the whole boot script and the whole plan, apart from the BMC
 )
 
 // result is what a node gets in one state of the inventory.
@@ -32,10 +33,12 @@ func (q Query) resultIn(inv *inventory.Inventory) result {
 	o := boot.OutlineOf(inv, n)
 	r := result{inv: inv, setup: templates.NewSample(inv, n, q.Paths)}
 	var pin inventory.Pin
+	var promoted string
 	if g, ok := inv.GroupByID(n.Group); ok {
 		pin, _ = inventory.PinOf(g, n)
 		if image, ok := inv.OSImageByID(g.OSImage); ok && pin.Version == "" {
 			r.follows = image.ID
+			promoted = g.Promoted.Last()
 		}
 	}
 	whole := o.Plan
@@ -43,7 +46,7 @@ func (q Query) resultIn(inv *inventory.Inventory) result {
 	whole.Group = "" // a new name breaks nothing
 	whole.OSImage = ""
 	r.parts = map[string]any{
-		Boot: []any{o.Script(), whole}, "kernopts": o.Args, "interfaces": o.Plan.Interfaces, "version": pin.Version,
+		Boot: []any{o.Script(), whole}, "kernopts": o.Args, "interfaces": o.Plan.Interfaces, "version": pin.Version, Promoted: promoted,
 		"prescript": o.Plan.PreScript, "partscript": o.Plan.PartScript, "postscript": o.Plan.PostScript,
 		Files: nil, Accounts: nil, Vars: nil, Build: nil, // are compared in other ways
 	}
