@@ -39,6 +39,9 @@ func hash(digit string) string { return strings.Repeat(digit, 64) }
 func fixture() *inventory.Inventory {
 	tx := inventory.Empty().Begin()
 	for _, o := range fixtureObjects() {
+		if g, ok := o.(*inventory.Group); ok { // for the tests that enter the newest format
+			g.Promoted = map[inventory.ID]inventory.Promotions{20: {{Version: versionA}}, 22: {{Version: versionB}}}[g.OSImage]
+		}
 		tx.Put(o)
 	}
 	return tx.Commit(1)

@@ -138,7 +138,7 @@ func TestRemedyForNoCompressedRoot(t *testing.T) {
 		root, rolledBack, want string // root belongs to the newer version v2
 	}{
 		{nil, "", "", build},
-		{nil, "cd", "", "wait until the nodes boot version v2"},
+		{nil, "cd", "", "promote version v2 with luna osimage promote debian"},
 		{nil, "cd", "v2", repair},
 		{new("v1"), "", "", build + ". Then change the pinned version"},
 		{new("v1"), "cd", "", "change the pinned version to v2"},

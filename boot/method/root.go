@@ -53,7 +53,7 @@ func remedy(inv *inventory.Inventory, image *inventory.OSImage, isPinned bool) s
 	case usable >= 0 && isPinned:
 		return "change the pinned version to " + versions[usable].ID
 	case usable == 0:
-		return "promote version " + versions[0].ID + " with luna node redeploy"
+		return "promote version " + versions[0].ID + " with luna osimage promote " + image.Name
 	case len(versions) > 0 && image.IsRolledBack(versions[0].ID): // the image directory is probably that of the rolled-back version
 		text = "the newest version was rolled back, so repair the image directory, and " + text
 	}

@@ -152,7 +152,7 @@ func (w *world) command(kind string) inventory.Command {
 	case "pin":
 		return document(`{%s: {"version": %q}}}`, pick(w, `"groups": {"a"`, `"nodes": {"n1"`), pick(w, w.versions...))
 	case "rollback":
-		return document(`{"osimages": {"o": {"withdrawn+": %q}}}`, pick(w, w.versions[1:]...))
+		return inventory.RollBack{OSImage: "o", Versions: []string{pick(w, w.versions[1:]...)}}
 	case "pack":
 		return w.build()
 	case "delete":

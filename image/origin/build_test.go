@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/image/origin"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/rollout/canary"
 	"github.com/clustervision/luna/test/kit"
 )
 
@@ -69,9 +70,9 @@ func (s *site) step(head, action, id string) string {
 		s.format = inventory.FormatVersion
 		s.must(s.do(inventory.RecordHolder{Version: id, Head: head, Held: true}))
 	case "rollback":
-		r, err := inventory.RollbackOf(inv, "o", id)
+		r, err := canary.RollbackOf(inv, o, id)
 		s.must(err)
-		s.must(s.do(r.Command()))
+		s.must(s.do(r))
 	case "finish":
 		if s.do(s.late) != nil {
 			return "refused"

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/image/origin"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/rollout/canary"
 )
 
 // content describes a tree or a version.
@@ -100,6 +101,7 @@ func (w *world) decide(tree *modelTree, part string, force bool) *origin.Decisio
 	}
 	w.contents[v.ID] = c
 	tree.origin = d.Origin
+	d.Command.Promote = true
 	return &d
 }
 
@@ -148,8 +150,11 @@ func (w *world) changeVersions() {
 		tree.content = w.contents[v.ID]
 		tree.origin = origin.Unpacked(inv, v)
 	case "rollback":
-		if r, err := inventory.RollbackOf(inv, "o", v.ID); err == nil {
-			_ = w.do(r.Command())
+		o, _ := inv.OSImageByID(v.Image)
+		if o.IsRolledBack(v.ID) {
+			w.try(inventory.PromoteVersion{OSImage: o.Name, Version: v.ID})
+		} else if r, err := canary.RollbackOf(inv, o, v.ID); err == nil {
+			w.try(r)
 		}
 	case "pin":
 		_ = w.apply(`{"nodes": {%q: {"version": %q}}}`, w.selection()[0], v.ID)
