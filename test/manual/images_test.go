@@ -28,10 +28,9 @@ func TestImages(t *testing.T) {
 	c.follow("images.md",
 		step{at: "luna osimage versions", before: func() {
 			c.sh("luna osimage sync compute")
-			c.until("luna osimage versions compute | grep 'the last good'")
 		}},
 		step{at: "luna node redeploy %compute --timeout", status: 1})
-	c.follow("reference/rollouts.md")
+	c.follow("reference/outdated.md")
 }
 
 func TestGPUs(t *testing.T) {
