@@ -93,6 +93,15 @@ var failures = map[string]func(s *site){
 		s.ask(TurnRequest{Overrule: []string{"n2"}})
 		s.expect("222", "")
 	},
+	"a rollback passes over a failed version": func(s *site) {
+		for range 2 {
+			s.build("compute")
+			s.loseSSH("n1")
+		}
+		s.expect("333", "version 3 .*--to 1")
+		s.rollBack()
+		s.expect("111", "")
+	},
 	"a version that fails only in one group stays in the others": func(s *site) {
 		s.build("compute")
 		s.redeploy("n1")

@@ -22,10 +22,17 @@ func RollbackOf(inv *inventory.Inventory, o *inventory.OSImage, to string) (inve
 	if to != "" || c.Versions != nil {
 		return c, nil
 	}
-	if len(inv.Promotions(o.NewGroup())) < 2 {
+	history := inv.Promotions(o.NewGroup())
+	if len(history) < 2 {
 		return c, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "osimage '%[1]s' has no earlier promoted version: `luna osimage versions %[1]s` lists the versions", o.Name)
 	}
-	c.Versions = []string{inv.Promotions(o.NewGroup()).Last()}
+	for _, p := range slices.Backward(history[1:]) { // no group is to return to a failed version
+		isOfGroup := slices.ContainsFunc(inv.GroupsOf(o.ID), func(g *inventory.Group) bool { return g.Promoted.Last() == p.Version })
+		if c.Versions != nil && (isOfGroup || FailedOn(inv, p.Version) == "") {
+			break
+		}
+		c.Versions = append(c.Versions, p.Version)
+	}
 	return c, nil
 }
 
@@ -40,6 +47,9 @@ func wasPromotedAfter(inv *inventory.Inventory, o *inventory.OSImage, v, earlier
 // for the group. The command takes nothing from other groups that works for them.
 func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) string {
 	promoted := inv.PromotedVersions(g)
+	for len(promoted) > 1 && HasFailed(inv.Proof(promoted[1].ID), g.ID) {
+		promoted = slices.Delete(promoted, 1, 2)
+	}
 	if pin, isPinned := inventory.PinOf(g, n); isPinned && promoted != nil && promoted[0].ID != pin.Version {
 		return fmt.Sprintf("luna %s set %s version=", pin.Object, pin.Name)
 	} else if isPinned && len(promoted) > 1 {

@@ -47,7 +47,7 @@ func (v *View) findWarnings() (all []Warning) {
 			continue
 		}
 		for g := range v.inv.Groups() {
-			if g.OSImage != version.Image {
+			if g.OSImage != version.Image || v.inv.CountNodes(g.ID) == 0 {
 				continue
 			}
 			add(v.failedVersion(*p, g), g.ID, false)
