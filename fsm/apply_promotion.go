@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -153,26 +154,30 @@ func rollBackGroup(tx *inventory.Tx, r inventory.GroupVersion) {
 	})
 }
 
-// followPromotions gives the history of its osimage to a group that is new, has changed its osimage or has lost all its versions. It also
-// keeps rolled-back versions out of all histories, whether a rollback or an undo has changed the marks or the history.
+// checkHistory refuses an undo that has taken the promotion of a version from an osimage, but not from one of its groups. was is the
+// osimage before the undo.
+func checkHistory(tx *inventory.Tx, was *inventory.OSImage) error {
+	has := func(all inventory.Promotions, id string) bool { return len(all.Without(id)) < len(all) }
+	is, exists := tx.OSImageByID(was.ID)
+	for _, g := range tx.GroupsOf(was.ID) {
+		if id := g.Promoted.Last(); exists && has(was.Promoted, id) && !has(is.Promoted, id) {
+			return fmt.Errorf("group '%s' has got version %s since: use luna osimage rollback %s", g.Name, id, is.Name)
+		}
+	}
+	return nil
+}
+
+// followPromotions gives the history of its osimage to a group that is new, has changed its osimage or has lost all its versions. What an
+// undo brings back loses the versions that were rolled back meanwhile.
 func followPromotions(tx *inventory.Tx) {
-	var unconverted, marked []*inventory.OSImage
+	var unconverted []*inventory.OSImage
 	for was, is := range inventory.Changed[inventory.OSImage](tx) {
-		switch {
-		case is == nil:
-		case was == nil && is.Promoted == nil: // it has versions only after the undo of a deletion from before format 12
+		if was == nil && is != nil && is.Promoted == nil { // it has versions only after the undo of a deletion from before format 12
 			unconverted = append(unconverted, is)
-		case was != nil && was.RolledBack != is.RolledBack:
-			marked = append(marked, is)
 		}
 	}
 	for _, o := range unconverted {
 		storePromotions(tx, o)
-	}
-	for _, o := range marked {
-		editHistories(tx, o, func(g *inventory.Group) inventory.Promotions {
-			return g.Promoted.Without(strings.Split(o.RolledBack, ",")...)
-		})
 	}
 	var groups []inventory.Group
 	for _, is := range inventory.Changed[inventory.Group](tx) {

@@ -236,7 +236,7 @@ func TestVersionsOfGroups(t *testing.T) {
 		"undo of a canary":          split + "undo canary 3 a, = a:12 b:12 new:12 of 123",
 		"undo of an overtaken one":  split + "pack 4, !undo canary 3 a, !undo pack 4",
 		"undo of a rollback":        split + "rollback 3, group c i, undo rollback 3, = a:123 b:12 c:12 new:123 of 123",
-		"undo of a rollback's end":  split + "rollback 3, promote 3, group c i, undo promote 3, = a:12 b:12 c:12 new:12 of 12-3",
+		"undo of a rollback's end":  split + "rollback 3, promote 3, group c i, !undo promote 3, undo group c i, undo promote 3, = a:12 b:12 new:12 of 12-3",
 		"undo of settings":          split + "set group b, set osimage i, pack 4, rollback 3, undo set group b, undo set osimage i, = a:124 b:124 new:124 of 12-34",
 		"undo of an image change":   split + "build 8, group a j, pack 9, rollback 3, pack 4, undo group a j, = a:12 b:124 new:124 of 12-34",
 		"undo of a deletion":        split + "delete group b, rollback 2, undo delete group b, = a:13 b:1 new:13 of 1-23",

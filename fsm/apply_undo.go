@@ -91,6 +91,13 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 	if err := restore(tx, restored, duties); err != nil {
 		return refuse("entry %d cannot be undone: %v", c.Entry, err)
 	}
+	for _, o := range current {
+		if image, ok := o.(*inventory.OSImage); ok {
+			if err := checkHistory(tx, image); err != nil {
+				return refuse("entry %d cannot be undone: %v", c.Entry, err)
+			}
+		}
+	}
 	if dropsSelection && len(tx.Changes()) == 0 {
 		return refuse("entry %d cannot be undone, because an undo never selects a netboot entry for one boot: use luna node netboot", c.Entry)
 	}
