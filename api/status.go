@@ -121,6 +121,9 @@ type ImageStatus struct {
 	Replicas int      `json:"replicas" doc:"required number of copies"`
 	Outdated []string `json:"outdated,omitempty" doc:"nodes that run a version of the osimage, and whose target version is a different one"`
 	Draft    string   `json:"draft,omitempty" doc:"newest version, if no group has it yet"`
+
+	DraftText  string `json:"draft_text,omitempty" doc:"the ID of the draft with its author and its comment"`
+	DraftGroup string `json:"draft_group,omitempty" doc:"a group with a node that can try the draft"`
 }
 
 // NodeCounts has the number of nodes in each state: see NodeState.

@@ -191,6 +191,9 @@ func (p *builder) announce(c inventory.PublishVersion) {
 		return
 	}
 	audience, warning := targets.OfBuild(after, c.Version.ID)
+	if c.Promote && !p.osimage.IsRolledBack(c.Version.ID) {
+		audience = "promoted without a canary: " + audience
+	}
 	p.progress(api.JobEvent{Phase: "publish", Message: audience})
 	if warning != "" {
 		p.progress(api.JobEvent{Phase: "warning", Message: warning})

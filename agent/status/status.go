@@ -209,6 +209,8 @@ func imagesOf(inv *inventory.Inventory) []api.ImageStatus {
 		hostlist.Sort(s.Outdated)
 		if v, ok := inv.Draft(o.NewGroup()); ok && canary.FailedOn(inv, v.ID) == "" {
 			s.Draft = v.ID
+			s.DraftText = canary.Describe(v)
+			s.DraftGroup = unpinnedGroup(inv, o.ID)
 		}
 		if v, ok := inv.BootVersion(o.ID); ok {
 			s.Version = v.ID
@@ -223,4 +225,16 @@ func imagesOf(inv *inventory.Inventory) []api.ImageStatus {
 		images = append(images, s)
 	}
 	return images
+}
+
+// unpinnedGroup returns the name of a group of an osimage that has a node without a pin, or "".
+func unpinnedGroup(inv *inventory.Inventory, image inventory.ID) string {
+	for _, g := range inv.GroupsOf(image) {
+		for n := range inv.NodesOf(g.ID) {
+			if _, isPinned := inventory.PinOf(g, n); !isPinned {
+				return g.Name
+			}
+		}
+	}
+	return ""
 }
