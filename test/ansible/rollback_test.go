@@ -36,7 +36,7 @@ func rollback(t *testing.T, p *player, tree string) {
 	if good := boots(0); boots(2) == good || boots(4) != good || boots(6) != good {
 		t.Errorf("nodes boot %v, %v after the second pack, %v after the rollback, and %v after the third pack", good, boots(2), boots(4), boots(6))
 	}
-	if !strings.Contains(r[6].Msg, "the rolled-back version") || !r[7].Failed || !strings.Contains(r[7].Msg, "no earlier version") {
+	if !strings.Contains(r[6].Msg, "the rolled-back version") || !r[7].Failed || !strings.Contains(r[7].Msg, "no earlier promoted version") {
 		t.Errorf("the third pack says %q, and the second rollback says %q", r[6].Msg, r[7].Msg)
 	}
 	if !r[8].Failed || !strings.Contains(r[8].Msg, "--rebuild") {

@@ -298,8 +298,10 @@ def pack(task: Task) -> Optional[str]:
     made = run_job(task, "pack", request, packs=True).get("version")
     if request["comment"]:
         check_comment(task, made, before)
-    old, new = [[v["id"] for v in image["versions"]] for image in (before, task.get())]
-    if made not in old or old[0] != new[0]:  # a tree with earlier content makes that version the newest again
+    after = task.get()
+    old, new = [[v["id"] for v in image["versions"]] for image in (before, after)]
+    # A tree with earlier content makes that version the newest again, and an osimage that no node has booted promotes each build.
+    if made not in old or old[0] != new[0] or before["torrent"] != after["torrent"]:
         task.changed = True
     task.messages.append("osimage %s is packed: version %s" % (task.name, made))
     wait_replicated(task, made)
@@ -314,7 +316,7 @@ def promote(task: Task, built: Optional[str]) -> None:
     if version == "newest":
         version = built or next((v["id"] for v in image["versions"] if v["state"] != "rolled-back"), None)
         state = next((v["state"] for v in image["versions"] if v["id"] == version), None)
-        if state in ("rolled-back", "failed"):
+        if state in ("rolled-back", "failed") and not (task.check and p["pack"]):  # the build can correct the version
             text = "version %s of '%s' has the state %s: correct the tree, or name the version in promote" % (version, task.name, state)
             raise Refused("refused", text, task.noun, task.name)
     if not version:
