@@ -111,6 +111,7 @@ func versionReplicates(t *testing.T, s *site.Site, version string, start time.Ti
 			Versions []struct {
 				ID    string   `json:"id"`
 				State string   `json:"state"`
+				Ready bool     `json:"ready"`
 				Size  int64    `json:"size"`
 				Heads []string `json:"heads"`
 			} `json:"versions"`
@@ -119,7 +120,7 @@ func versionReplicates(t *testing.T, s *site.Site, version string, start time.Ti
 			if err := h.JSON(t.Context(), &o, "osimage", "show", "compute"); err != nil {
 				return err
 			}
-			if len(o.Versions) != 1 || o.Versions[0].ID != version || o.Versions[0].State != "boots" ||
+			if len(o.Versions) != 1 || o.Versions[0].ID != version || o.Versions[0].State != "promoted" || !o.Versions[0].Ready ||
 				!slices.Equal(o.Versions[0].Heads, []string{"h1", "h2", "h3"}) {
 				return fmt.Errorf("%s has %+v", h.Name, o.Versions)
 			}

@@ -109,7 +109,8 @@ func (s importSite) first(t *testing.T) {
 	must(t, err)
 	o := s.osimage(t, s.Heads[2])
 	if o.Path != s.tree || o.KernVer != "" || *o.Source != source || *o.Digest+"\n" != string(digest) ||
-		len(o.Versions) != 1 || o.Versions[0].KernVer != "5.14.0-1" || o.Versions[0].State != api.VersionBoots || !strings.HasSuffix(out, "\n"+o.Versions[0].ID+"\n") {
+		len(o.Versions) != 1 || o.Versions[0].KernVer != "5.14.0-1" || o.Versions[0].State != api.VersionPromoted || !o.Versions[0].Ready ||
+		!strings.HasSuffix(out, "\n"+o.Versions[0].ID+"\n") {
 		t.Errorf("want the digest %s and one version, got %+v", digest, o)
 	}
 	if _, err := os.Stat(s.tree + "/.dockerenv"); err == nil {
@@ -236,7 +237,7 @@ func (s importSite) lostHead(t *testing.T) {
 	_, err = h2.Luna(t.Context(), "osimage", "unpack", "compute")
 	jobFails(t, err, "has changes that no version")
 	changed := luna(t, h2, "osimage", "pack", "compute")
-	if v := s.osimage(t, h3).Versions[0]; v.ID != changed || changed == version || v.State != api.VersionBoots {
+	if v := s.osimage(t, h3).Versions[0]; v.ID != changed || changed == version || v.State != api.VersionPromoted || !v.Ready {
 		t.Errorf("after the change, the newest version is %+v, want %s", v, changed)
 	}
 	luna(t, h3, "osimage", "unpack", "compute", "--version", version[:8])

@@ -138,8 +138,8 @@ const initCluster = "luna cluster init --frontend-address 10.30.255.254\n"
 // withoutMPI suits the example to an image without the library PMIx.
 const withoutMPI = "sed -i /^MpiDefault/d site/files/etc/slurm/slurm.conf.tmpl\n"
 
-// oneNode reduces the example to node001, without a router, and with an image that is not staged.
-const oneNode = `sed -i -e '/^  login01:/,/^$/d' -e '/^  node002:/d' -e '/gateway:\|dns_forwarders:/d' -e 's/staged: true/staged: false/' site/cluster.yaml
+// oneNode reduces the example to node001, without a router.
+const oneNode = `sed -i -e '/^  login01:/,/^$/d' -e '/^  node002:/d' -e '/gateway:\|dns_forwarders:/d' site/cluster.yaml
 `
 
 // configure does the steps of docs/cluster.md after the import, for one head and one node. The script changes the copy of the example.

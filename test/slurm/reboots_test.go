@@ -81,10 +81,10 @@ func (f *fleet) setOptions(ctx context.Context, options string) {
 	f.run(ctx, `sed -i "s,slurmd'.*,slurmd' `+options+`\"," /etc/luna/slurm-reboot.conf`)
 }
 
-// build changes the tree, and waits until the nodes want the new version.
+// build changes the tree, and waits until the nodes want the new version. Slurm's reboots would not try a draft.
 func (f *fleet) build(ctx context.Context, change string) {
 	f.run(ctx, `wanted() { luna node show node001 -o json | grep wanted_version; }
-old=$(wanted); cd /var/lib/luna/tree; `+change+`; luna osimage build compute
+old=$(wanted); cd /var/lib/luna/tree; `+change+`; luna osimage build compute --promote
 while test "$(wanted)" = "$old"; do sleep 0.2; done`)
 }
 

@@ -28,7 +28,7 @@ func (h *head) show(ctx context.Context, command string, into any) {
 	}
 }
 
-// checkRedeploy changes the kernel of the running node through Slurm, and then tries a broken version.
+// checkRedeploy changes the kernel of the running node through Slurm, and then tries a broken draft.
 func checkRedeploy(ctx context.Context, h *head, node *lab.Machine, job func(string) string) {
 	t := h.t
 	h.follow(ctx, labtest.CodeBlocks(t, page, "Set up reboots through Slurm", 2)...)
@@ -36,7 +36,7 @@ func checkRedeploy(ctx context.Context, h *head, node *lab.Machine, job func(str
 	h.show(ctx, "osimage show compute", &image)
 	tree := "tree=" + image.Path + "\n"
 	kernel := h.run(ctx, tree+"set -- "+job("uname -r")+"\n"+otherKernel)
-	h.run(ctx, "luna osimage set compute kernver="+kernel+"; luna osimage build compute")
+	h.run(ctx, "luna osimage set compute kernver="+kernel+"; luna osimage build compute --promote")
 	firmwareStarts := strings.Count(node.Console(), "SeaBIOS")
 
 	// The job ends after Slurm has accepted the reboot.
@@ -70,8 +70,13 @@ until test -e began; do sleep 1; done`)
 	out, err := h.try(ctx, "luna node redeploy %compute --kexec --force --timeout "+(took*3/2).Round(time.Second).String())
 	t.Log(out, err)
 	want := regexp.MustCompile(`(?s)node001: failed: not back within .*: installed, but .*\nnode002: pending\nstopped: the canary node001 has failed\n.*` +
-		`luna osimage rollback compute --to ` + good.TargetVersion + `\n  luna node redeploy node001 --kexec`)
+		`To roll back:\n  luna node redeploy node001 --kexec`)
 	if err == nil || !want.MatchString(out) || !strings.Contains(node.Console(), "Attempted to kill init") {
 		t.Errorf("the broken version has not stopped the rollout after its canary")
+	}
+	var other api.Node
+	h.show(ctx, "node show node002", &other)
+	if other.TargetVersion != good.TargetVersion {
+		t.Errorf("node002 would boot version %s, want the promoted version %s", other.TargetVersion, good.TargetVersion)
 	}
 }

@@ -112,9 +112,10 @@ func failedVersion(c *cluster, machines []*machine) {
 	c.redeploy(0, "%compute")
 
 	c.write("tree/etc/ssh/sshd_config", "PermitRootLogin no\n")
-	bad := c.build("etc/bad")
-	out := c.stopsAtCanary(machines, lockout, "--timeout", lockoutTimeout)
-	c.contains(out, "luna osimage rollback compute --to "+good)
+	c.write("tree/etc/bad", "text")
+	bad := c.luna("osimage", "build", "compute")
+	c.equal(c.redeploy(0, "node[001-002]"), "node[001-002]: current") // a hostlist chooses no draft
+	c.contains(c.stopsAtCanary(machines, lockout, "--timeout", lockoutTimeout), "To roll back:\n  luna node redeploy node001")
 
 	root := c.path(fmt.Sprint("node002-root", machines[1].boots.Load()+1))
 	c.luna("lpower", "node002", "reset")
@@ -129,9 +130,9 @@ func failedVersion(c *cluster, machines []*machine) {
 		return conn.Close()
 	}))
 	if read(root+"/etc/good") == "" || read(root+"/etc/bad") != "" {
-		c.Errorf("node002 has not installed the last good version %s", good)
+		c.Errorf("node002 has not installed the promoted version %s", good)
 	}
-	c.contains(c.luna("cluster", "status"), fmt.Sprintf("version %s of osimage 'compute' has failed on node001, so other nodes boot version %s", bad, good))
+	c.contains(c.luna("cluster", "status"), fmt.Sprintf("version %s of osimage 'compute' has failed on node001, so it is not promoted", bad))
 
 	c.luna("osimage", "rollback", "compute")
 	c.equal(c.redeploy(0, "%compute"), "node001: redeployed to version "+good+" through the BMC\n"+
@@ -141,7 +142,7 @@ func failedVersion(c *cluster, machines []*machine) {
 func replacedKey(c *cluster, machines []*machine) {
 	c.luna("account", "set", "root", "ssh_keys=@"+c.path("user.pub"))
 	c.stopsAtCanary(machines, lockout, "--force", "--timeout", lockoutTimeout)
-	c.contains(c.sync(1, "node001"), "(account root) have failed on node001")
+	c.contains(c.sync(1, "node001"), "the settings of group 'compute' have failed on node001")
 	c.luna("undo")
 	c.contains(c.redeploy(0, "%compute"), "node001: redeployed", "node002: current")
 }
