@@ -49,7 +49,10 @@ func TestLunaOfTheLastRelease(t *testing.T) {
 	old := lastPrograms(t)
 	t.Parallel()
 	ctx, h := headWithExport(t, sitetest.Bin(t))
-	newUser(t, h, old).work(ctx)
+	u := newUser(t, h, old)
+	u.work(ctx)
+	_, err := u.client.Luna(ctx, "node", "redeploy", "n3", "--force") // it would restart busy nodes
+	refused(t, err, "upgrade luna on this machine")
 }
 
 // TestHeadOfTheLastRelease runs the luna of this source against a head of the last release.
@@ -57,7 +60,9 @@ func TestHeadOfTheLastRelease(t *testing.T) {
 	old := lastPrograms(t)
 	t.Parallel()
 	ctx, h := headWithExport(t, old)
-	newUser(t, h, sitetest.Bin(t)).work(ctx)
+	u := newUser(t, h, sitetest.Bin(t))
+	u.work(ctx)
+	luna(ctx, t, u.client, "osimage", "pack", "compute", "--copy_boot")
 }
 
 // TestHeadOfTheNextRelease verifies that the luna of this source keeps the values that it does not know. The next release

@@ -40,6 +40,7 @@ func checkSample(ctx context.Context, t *testing.T, h *site.Head, samples string
 	waitForNewFormat(ctx, t, h)
 	luna(ctx, t, h, "diff", "--exit-code", "--prune", "-f", filepath.Join(samples, "export.yaml"))
 	luna(ctx, t, h, "osimage", "sync", "compute")
+	checkSampleVersions(ctx, t, h)
 	now, err := snapshotOf(ctx, h)
 	must(t, err)
 	released, err := snapshotIn([]byte(readFile(t, samples, "backup")))
@@ -147,7 +148,12 @@ func testSampleExport(t *testing.T, r release.Release) {
 	luna(ctx, t, h, "apply", "-f", filepath.Join(samples, "export.yaml"))
 	luna(ctx, t, h, "diff", "--exit-code", "--prune", "-f", filepath.Join(samples, "export.yaml"))
 	lines := func(text string) []string { return strings.Split(strings.TrimSpace(text), "\n") }
-	for _, line := range missing(lines(readFile(t, samples, "export.yaml")), lines(luna(ctx, t, h, "export", "--secrets"))) {
+	isIgnored := regexp.MustCompile(`^    (staged|withdrawn): `).MatchString // an export holds no promotions and rollbacks
+	exported := lines(luna(ctx, t, h, "export", "--secrets"))
+	if at := slices.IndexFunc(exported, isIgnored); at >= 0 {
+		t.Errorf("the export has %q", exported[at])
+	}
+	for _, line := range missing(slices.DeleteFunc(lines(readFile(t, samples, "export.yaml")), isIgnored), exported) {
 		t.Errorf("the export lacks %q", line)
 	}
 }
