@@ -108,7 +108,7 @@ func TestBuildOfOlderTree(t *testing.T) {
 	h1 := s.on(0)
 	h1.refused(buildCompute, fix, "head 'h2'", "luna osimage unpack compute", "--force")
 	h1.refused(buildCompute+" --image", fix)
-	h1.luna("osimage show compute --all", "packed by h1", "packed by h2")
+	h1.luna("osimage versions compute -o json", `"packed_by": "h1"`, `"packed_by": "h2"`)
 	h1.luna("osimage clone compute --to copy -p "+s.tree+"-copy", "derive from version "+fix)
 	h1.luna("osimage unpack compute")
 	s.write("etc/more", "more")

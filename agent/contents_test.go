@@ -199,7 +199,7 @@ func TestVersionGainsAndLosesItsList(t *testing.T) {
 	bare.PackageList = ""
 	s.luna("osimage rollback compute")
 	h1.Do(t, inventory.DeleteVersion{Version: v.ID}, inventory.PublishVersion{OSImage: "compute", Version: bare, Head: "h1"})
-	s.luna("osimage set compute withdrawn=")
+	s.luna("osimage promote compute " + v.ID)
 	noError(t, os.Remove(listOn(h2, v)))
 	s.luna("osimage packages compute", v.ID[:8]+" are unknown: its build has recorded none")
 	if again := s.build(""); again.ID != v.ID || again.PackageList != v.PackageList {

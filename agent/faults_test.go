@@ -46,8 +46,7 @@ var faultExamples = []faultExample{
 	{rule: "interfaces", commands: "group set g eno1.100=cluster"},
 	{rule: "interfaces", commands: "network set far dhcp=yes gateway=10.2.200.1; group set g ib0= BOOTIF=; group set g eno1.100=far"},
 	{rule: "pins and kernel options", exported: [3]string{"group", "g", `{"version":"2222222222222222"}`}, problem: true},
-	{rule: "withdrawn versions", exported: [3]string{"osimage", "compute", `{"path":"/other","withdrawn":"x"}`}, problem: true},
-	{rule: "not promoted", commands: "osimage set compute staged=yes; osimage set compute withdrawn=1111111111111111", problem: true},
+	{rule: "not promoted", commands: "group set g comment=a", problem: true, silent: true, record: func(a administrator) { a.leavesOnlyDraft() }},
 	{rule: "fips", exported: [3]string{"osimage", "compute", `{"path":"/other","kernopts":"fips=1"}`}, problem: true},
 	{rule: "mac addresses", exported: [3]string{"node", "n1", `{"mac":"02:00:00:00:00:09","bmc_mac":"02:00:00:00:00:09","interfaces":{}}`}, problem: true},
 	{rule: "templates", commands: "group set g vars.rack=1; file add /rack content={{.Vars.rack}} template=yes; group set g vars.rack=", problem: true},
@@ -79,12 +78,14 @@ var faultExamples = []faultExample{
 	{rule: "compressed root", commands: "group set g root=compressed"},
 	{rule: "secure boot", commands: "group set g secureboot=ipxe"},
 	{rule: "grub", commands: "group set g secureboot=grub; cluster set frontend_https=yes"},
-	{rule: "withdrawn pin", commands: "node set n1 version=1111111111111111; osimage rollback compute"},
+	{rule: "rolled-back pin", commands: "node set n1 version=1111111111111111; osimage rollback compute"},
 	{rule: "frontend_port", commands: "cluster set frontend_port=8050"},
 	{rule: "switch login", commands: "switch add sw1 -N cluster -i 10.1.9.9"},
 	{rule: "not built", exported: [3]string{"osimage", "compute", `{"path":"/other"}`}, problem: true, silent: true},
-	{rule: "group behind", commands: "group clone g ahead; osimage set compute staged=yes; osimage promote compute 0123; group set g comment=a", silent: true, record: func(a administrator) {
-		versionSite{administrator: a}.proves("ahead", "1111111111111111")
+	{rule: "group behind", commands: "group clone g ahead; group set g comment=a", silent: true, record: func(a administrator) {
+		s := versionSite{administrator: a, first: published{ImageVersion: *a.bootVersion()}}
+		s.runs("n1", firstVersion)
+		s.proves("ahead", s.publishes("compute", "2", false))
 	}},
 	{rule: "unreachable", commands: "network set cluster gateway=", problem: true},
 	{rule: "unreachable", commands: "group add empty -o compute -N far"},

@@ -23,6 +23,6 @@ func TestOSImageSync(t *testing.T) {
 	s.head.Do(t, inventory.PublishVersion{OSImage: "compute", Version: stuck, Head: s.head.Name})
 	s.refused("osimage sync compute --timeout 3s", stuck.ID, "not every head holds the version")
 
-	s.luna("osimage set compute withdrawn=" + stuck.ID)
+	s.luna("osimage rollback compute --to " + firstVersion)
 	s.luna("osimage sync compute --timeout 10s", firstVersion)
 }

@@ -3,10 +3,8 @@ package agent_test
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/rollout/canary"
 )
 
 func TestPlainUndoSkipsAStartedNetbootEntry(t *testing.T) {
@@ -47,28 +45,4 @@ func TestNoCommandOfAPersonIsAutomatic(t *testing.T) {
 			t.Errorf("%s is not among the changes of people: %q", verb, verbs)
 		}
 	}
-}
-
-func TestPlainUndoRevertsThePromotionOfARollout(t *testing.T) {
-	t.Parallel()
-	s := newVersionSite(t)
-	s.runs("n1", firstVersion)
-	s.luna("osimage set compute staged=yes")
-	draft := s.build("compute", "a")
-	aim := inventory.Aim{Drafts: true}
-	all, err := s.head.Client.DeploymentsFor(t.Context(), "n1", false, aim)
-	noError(t, err)
-	request := canary.TurnRequest{Rollout: "r", Canaries: 1, Aim: aim}
-	request.Wishes = []canary.TurnWish{{Node: "n1", System: all[0].Standing.System, Reported: all[0].State.Reported, Restart: true}}
-	turns, err := s.head.Client.Turns(t.Context(), request)
-	if err != nil || len(turns.Turns) != 1 {
-		t.Fatalf("turns %+v, error %v", turns, err)
-	}
-	s.head.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n1", Stage: inventory.StageRequest, Version: draft, Time: time.Now()}}})
-	s.runs("n1", draft)
-	request.Wishes = nil
-	request.Results = []canary.TurnResult{{Node: "n1", Outcome: canary.OutcomeHealthy, Restarted: true}}
-	_, err = s.head.Client.Turns(t.Context(), request)
-	noError(t, err)
-	s.luna("undo", "promote version by h1")
 }

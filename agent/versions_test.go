@@ -92,14 +92,35 @@ func newVersionSite(t *testing.T) versionSite {
 	return s
 }
 
-// build publishes a version whose ID repeats a digit, and waits until both heads hold the version.
-func (s versionSite) build(osimage, digit string) string {
+// publishes publishes a version whose ID repeats a digit.
+func (s versionSite) publishes(osimage, digit string, promote bool) string {
+	s.Helper()
+	v := s.first.ImageVersion
+	v.ID = strings.Repeat(digit, 16)
+	v.Created = time.Now().UTC()
+	s.head.Do(s.T, inventory.PublishVersion{OSImage: osimage, Version: v, Head: s.head.Name, Promote: promote})
+	return v.ID
+}
+
+// held waits until both heads hold a version.
+func (s versionSite) held(version string) string {
 	s.Helper()
 	p := s.first
-	p.ID, p.Created = strings.Repeat(digit, 16), time.Now().UTC()
-	s.head.Do(s.T, inventory.PublishVersion{OSImage: osimage, Version: p.ImageVersion, Head: s.head.Name})
+	p.ID = version
 	p.heldBy(s.T, s.head, s.heads...)
-	return p.ID
+	return version
+}
+
+// build is like luna osimage build --promote.
+func (s versionSite) build(osimage, digit string) string {
+	s.Helper()
+	return s.held(s.publishes(osimage, digit, true))
+}
+
+// draft is like luna osimage build compute.
+func (s versionSite) draft(digit string) string {
+	s.Helper()
+	return s.held(s.publishes("compute", digit, false))
 }
 
 // fetch returns the answer of a head to a request of a node.
@@ -167,21 +188,19 @@ func (s versionSite) keeps(want ...string) {
 func TestRollback(t *testing.T) {
 	t.Parallel()
 	s := newVersionSite(t)
-	s.refused("osimage rollback compute", "has no earlier version")
+	s.refused("osimage rollback compute", "has no earlier promoted version")
 	s.refused("osimage rollback nosuch", "does not exist")
-	s.refused("osimage set compute withdrawn="+firstVersion, "all versions of osimage 'compute'")
-	s.refused("osimage set compute withdrawn=broken", "is not a version ID")
 	broken := s.build("compute", "b")
 	s.refused("undo", "luna osimage rollback compute")
-	s.luna("osimage rollback compute --dry-run", "withdrawn", broken)
+	s.luna("osimage rollback compute --dry-run", "after this change", broken+" is rolled back")
 	s.boots(broken, "n1")
 
 	s.luna("node set n3 version=bbbb")
 	s.runs("n2", broken)
-	s.luna("osimage rollback compute", "boot version "+firstVersion, "next installation: n2", "still boots on node n3")
+	s.luna("osimage rollback compute", "from version "+broken+" to "+firstVersion, "next installation: n2", "still boots on node n3")
 	s.boots(firstVersion, "n1")
 	s.boots(broken, "n3")
-	s.luna("osimage show compute --all", "withdrawn", "pinned by node n3", "outdated on n2")
+	s.luna("osimage show compute --all", "rolled", "pinned by node n3", "outdated on n2")
 	s.luna("cluster status", "Outdated n2:")
 	s.luna("node list -l", "bbbbbbbb, wanted 01234567")
 	if out := s.luna("node list --outdated", "n2"); strings.Contains(out, "n1") || strings.Contains(out, "n3") {
