@@ -2463,6 +2463,12 @@ components:
         draft:
           description: newest version, if no group has it yet
           type: string
+        draft_group:
+          description: a group with a node that can try the draft
+          type: string
+        draft_text:
+          description: the ID of the draft with its author and its comment
+          type: string
         heads:
           description: heads with a copy of the version
           items:
