@@ -129,7 +129,7 @@ func (s *story) play(word string) {
 		file := inventory.Artifact{SHA256: strings.Repeat(strconv.Itoa(s.builds), 64), Size: 1, Descriptor: []byte("{}")}
 		s.entries[word] = s.do(inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: inventory.ImageVersion{
 			ID: versionID(s.builds), Created: s.at, KernVer: "6.1", Root: file, Kernel: file, Initrd: file,
-		}})
+		}, Promote: s.format >= inventory.FormatGroupVersions})
 		return
 	case word == "upgrade":
 		s.format = inventory.FormatVersion
