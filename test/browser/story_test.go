@@ -71,7 +71,7 @@ func (s story) build(digit string) string {
 	}
 	file := inventory.Artifact{SHA256: d.SHA256, Size: d.Size, Descriptor: descriptor}
 	id := strings.Repeat(digit, 16)
-	s.head.Do(s.T, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: inventory.ImageVersion{
+	s.head.Do(s.T, inventory.PublishVersion{OSImage: "compute", Head: "h1", Promote: true, Version: inventory.ImageVersion{
 		ID: id, Created: time.Now(), KernVer: "6.1", Root: file, Kernel: file, Initrd: file, TokenInInitrd: true,
 	}})
 	return id
