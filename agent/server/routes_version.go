@@ -104,7 +104,7 @@ func describeRollback(w *api.Written, before, inv *inventory.Inventory, o *inven
 		lines = append(lines, line)
 	}
 	if draft, exists := inv.Draft(o.NewGroup()); exists && !slices.Contains(r.Versions, draft.ID) {
-		lines = append(lines, "version "+canary.Describe(draft)+" stays a draft: add --promoted to luna node redeploy to leave it out")
+		lines = append(lines, "version "+canary.Describe(draft)+" stays a draft, which the redeployment of a whole group tries unless you add --promoted")
 	}
 	if w.Entry == 0 {
 		lines[0] = "after this change, " + lines[0]
