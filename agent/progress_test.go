@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"testing"
 	"time"
 
@@ -44,46 +43,33 @@ func TestStatusShowsRollouts(t *testing.T) {
 	}
 	start := time.Date(2027, 1, 9, 14, 0, 0, 0, time.UTC)
 	versions := []string{"1111111111111111"}
-	p := api.RolloutProgress{Rollout: "r", Number: 1, Nodes: []string{"c9", "c10", "c11"}, Versions: versions, Since: start, Done: 2, Failed: 1}
+	p := api.RolloutProgress{Nodes: []string{"c9", "c10", "c11"}, Versions: versions, Since: start, Done: 1, Failed: 1}
+	ended := p
+	ended.Done = 3
 
-	if err := reader.SendProgress(t.Context(), p); !errors.Is(err, &inventory.Error{Kind: inventory.KindDenied}) {
+	if err := reader.SendProgress(t.Context(), "r", p); !errors.Is(err, &inventory.Error{Kind: inventory.KindDenied}) {
 		t.Errorf("a reader sends progress: %v", err)
 	}
-	noError(t, alice.SendProgress(t.Context(), p))
-	ofAlice := api.RolloutStatus{Owner: "alice", Commands: 1, Nodes: p.Nodes, Versions: versions, Since: start, Total: 3, Done: 2, Failed: 1}
+	noError(t, alice.SendProgress(t.Context(), "r", p))
+	ofAlice := api.RolloutStatus{Owner: "alice", Commands: 1, RolloutProgress: p}
 	expect("one rollout", ofAlice)
 
-	noError(t, slurm.SendProgress(t.Context(), api.RolloutProgress{Rollout: "r", Number: 9}))
+	noError(t, slurm.SendProgress(t.Context(), "r", ended))
 	expect("another person has ended a rollout of the same name", ofAlice)
 
-	ofSlurm := api.RolloutStatus{Owner: "slurm", Commands: 100, Versions: versions, Since: start, Total: 100}
+	ofSlurm := api.RolloutStatus{Owner: "slurm", Commands: 100, Versions: versions, Since: start}
 	for i := range 100 {
 		node := fmt.Sprint("n", i)
 		ofSlurm.Nodes = append(ofSlurm.Nodes, node)
-		reboot := api.RolloutProgress{Rollout: node, Number: 1, Nodes: []string{node}, Versions: versions, Since: start.Add(time.Duration(i) * time.Second)}
-		noError(t, slurm.SendProgress(t.Context(), reboot))
+		reboot := api.RolloutProgress{Nodes: []string{node}, Versions: versions, Since: start.Add(time.Duration(i) * time.Second)}
+		noError(t, slurm.SendProgress(t.Context(), node, reboot))
 	}
-	p.Number = 2
-	p.Done = 3
-	noError(t, byTLS(t, h2, alicesKey).SendProgress(t.Context(), p))
-	ofAlice.Done = 3
+	ofAlice.Done = 2
+	noError(t, byTLS(t, h2, alicesKey).SendProgress(t.Context(), "r", ofAlice.RolloutProgress))
 	expect("many reboots, and a command that has changed its head", ofAlice, ofSlurm)
 
-	noError(t, alice.SendProgress(t.Context(), api.RolloutProgress{Rollout: "r", Number: 3}))
+	noError(t, alice.SendProgress(t.Context(), "r", ended))
 	expect("the end has reached only one head", ofSlurm)
-
-	show, end := alice.Beacon("second")
-	isShown := func() bool {
-		s, err := reader.Status(t.Context())
-		noError(t, err)
-		return slices.ContainsFunc(s.Rollouts, func(r api.RolloutStatus) bool { return r.Owner == "alice" })
-	}
-	show(api.RolloutProgress{Nodes: p.Nodes})
-	agenttest.Eventually(t, 20*time.Second, "the status has the rollout of a beacon", isShown)
-	end()
-	if isShown() {
-		t.Error("the rollout has outlasted its beacon")
-	}
 	if lines := log.lines("msg=audit", api.PathRollouts); lines != nil {
 		t.Errorf("the audit log has %d lines about progress", len(lines))
 	}

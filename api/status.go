@@ -30,7 +30,7 @@ type HeadStatus struct {
 	Time         time.Time                 `json:"time" doc:"clock of the head when the answer was sent"`
 	Disks        []Disk                    `json:"disks" doc:"file systems with the data and the images of the head"`
 	Machines     []Machine                 `json:"machines,omitempty" doc:"unknown machines that have sent DHCP requests to the head"`
-	Rollouts     []RolloutReport           `json:"rollouts,omitempty" doc:"last messages of the rollouts that talk to the head"`
+	Rollouts     map[string]RolloutStatus  `json:"rollouts,omitempty" doc:"last messages of the rollouts that talk to the head"`
 	KeyStep      uint64                    `json:"key_step" doc:"number of the last completed step of a key rotation"`
 	Checksum     string                    `json:"checksum,omitempty" doc:"checksum of the state at applied_index"`
 	Diverged     bool                      `json:"diverged,omitempty" doc:"the state of the head differs from the state of the other heads; a warning has the remedy"`

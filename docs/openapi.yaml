@@ -2350,12 +2350,10 @@ components:
           description: running downloads by the name of the node; only nodes reporting to the head
           type: object
         rollouts:
+          additionalProperties:
+            $ref: "#/components/schemas/RolloutStatus"
           description: last messages of the rollouts that talk to the head
-          items:
-            $ref: "#/components/schemas/RolloutReport"
-          type:
-            - array
-            - "null"
+          type: object
         synced_index:
           description: up to this index, the applied Raft log entries survive a power failure
           format: int64
@@ -4789,7 +4787,7 @@ components:
       additionalProperties: false
       properties:
         done:
-          description: number of nodes with a result
+          description: number of nodes with a result. A rollout that ends counts all of them
           format: int64
           minimum: 0
           type: integer
@@ -4799,22 +4797,12 @@ components:
           minimum: 0
           type: integer
         nodes:
-          description: selected nodes. A message without nodes says that the rollout has ended
+          description: selected nodes
           items:
             type: string
           type:
             - array
             - "null"
-        number:
-          description: number of the message; the highest one counts
-          format: int64
-          minimum: 1
-          type: integer
-        rollout:
-          description: random name of the rollout, as in POST /v1/turns
-          maxLength: 64
-          minLength: 1
-          type: string
         since:
           description: start of the rollout
           format: date-time
@@ -4827,24 +4815,11 @@ components:
             - array
             - "null"
       required:
-        - rollout
-        - number
-      type: object
-    RolloutReport:
-      additionalProperties: false
-      properties:
-        from:
-          description: origin of the message, as in the log
-          type: string
-        owner:
-          description: sender, as in the field by of the log
-          type: string
-        progress:
-          $ref: "#/components/schemas/RolloutProgress"
-      required:
-        - owner
-        - from
-        - progress
+        - nodes
+        - versions
+        - since
+        - done
+        - failed
       type: object
     RolloutStatus:
       additionalProperties: false
@@ -4854,12 +4829,14 @@ components:
           format: int64
           type: integer
         done:
-          description: number of nodes with a result
+          description: number of nodes with a result. A rollout that ends counts all of them
           format: int64
+          minimum: 0
           type: integer
         failed:
           description: number of these nodes that have failed
           format: int64
+          minimum: 0
           type: integer
         from:
           description: address of the machine with the commands, or the name of the head
@@ -4875,15 +4852,11 @@ components:
           description: who runs the rollouts, as in the field by of the log
           type: string
         since:
-          description: start of the oldest rollout
+          description: start of the rollout
           format: date-time
           type: string
-        total:
-          description: number of selected nodes; a node counts once for each rollout
-          format: int64
-          type: integer
         versions:
-          description: target versions of the nodes
+          description: target versions of the nodes, sorted
           items:
             type: string
           type:
@@ -4896,7 +4869,6 @@ components:
         - nodes
         - versions
         - since
-        - total
         - done
         - failed
       type: object
@@ -5671,7 +5643,7 @@ components:
           description: an earlier rollout has begun the turn
           type: boolean
         round:
-          description: "plan: number of the batch, from 0"
+          description: "plan: number of the round, from 0; the size of a batch does not limit it"
           format: int64
           type: integer
       required:
@@ -11394,10 +11366,16 @@ paths:
       summary: Restore a cluster from a backup on this head
       tags:
         - restore
-  /v1/rollouts:
+  /v1/rollouts/{name}:
     post:
       description: "Role: operator"
-      operationId: post-rollouts
+      operationId: post-rollouts-name
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
       requestBody:
         content:
           application/json:

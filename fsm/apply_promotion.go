@@ -157,10 +157,9 @@ func rollBackGroup(tx *inventory.Tx, r inventory.GroupVersion) {
 // checkHistory refuses an undo that has taken the promotion of a version from an osimage, but not from one of its groups. was is the
 // osimage before the undo.
 func checkHistory(tx *inventory.Tx, was *inventory.OSImage) error {
-	has := func(all inventory.Promotions, id string) bool { return len(all.Without(id)) < len(all) }
 	is, exists := tx.OSImageByID(was.ID)
 	for _, g := range tx.GroupsOf(was.ID) {
-		if id := g.Promoted.Last(); exists && has(was.Promoted, id) && !has(is.Promoted, id) {
+		if id := g.Promoted.Last(); exists && was.Promoted.Has(id) && !is.Promoted.Has(id) {
 			return fmt.Errorf("group '%s' has got version %s since: use luna osimage rollback %s", g.Name, id, is.Name)
 		}
 	}

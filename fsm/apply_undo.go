@@ -120,7 +120,7 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 // insteadOfUndo returns the end of a message with the command that reverts a build, or "" for a different entry.
 func insteadOfUndo(tx *inventory.Tx, e *inventory.Entry) string {
 	for _, change := range e.Changes {
-		if o, ok := tx.OSImageByID(history.BuiltImage(change)); ok {
+		if o, ok := tx.OSImageByID(history.BuiltImage(change)); ok && (predates(tx, formatGroupVersions) || o.Promoted.Last() == change.Name) {
 			return ". To boot the previous version: luna osimage rollback " + o.Name
 		}
 	}

@@ -21,6 +21,11 @@ func (all Promotions) Last() string {
 	return all[len(all)-1].Version
 }
 
+// Has reports whether a version is in the history.
+func (all Promotions) Has(id string) bool {
+	return slices.ContainsFunc(all, func(p Promotion) bool { return p.Version == id })
+}
+
 // Without returns a copy without some versions.
 func (all Promotions) Without(ids ...string) Promotions {
 	return slices.DeleteFunc(slices.Clone(all), func(p Promotion) bool { return slices.Contains(ids, p.Version) })

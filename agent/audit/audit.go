@@ -114,7 +114,7 @@ func (l *Auditor) Record(r *http.Request, isDry bool, c api.Caller, a *Action, w
 	defer a.mu.Unlock()
 	refusal := cmp.Or(a.failure, w.refusal())
 	refused := refusal != nil && refusal.Kind == inventory.KindDenied
-	changes := r.Method != http.MethodGet && !isDry && r.URL.Path != api.PathRollouts // a rollout repeats its progress every few seconds
+	changes := r.Method != http.MethodGet && !isDry && !strings.HasPrefix(r.URL.Path, api.PathRollouts) // a rollout repeats its progress every few seconds
 	isRoutine := c.Role == api.RoleHead || !changes && !a.secrets
 	if isRoutine && !refused {
 		return

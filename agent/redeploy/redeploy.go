@@ -5,6 +5,7 @@ package redeploy
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/power"
@@ -32,7 +33,7 @@ type Steps struct {
 
 // New returns the Steps of a head.
 func New(m *mesh.Mesh, files *boot.Files) *Steps {
-	board := &Board{notices: map[[2]string]notice{}}
+	board := &Board{rollouts: map[string]api.RolloutStatus{}, arrived: map[string]time.Time{}}
 	m.ReportStatus(board.addTo)
 	return &Steps{Board: board, mesh: m, files: files}
 }

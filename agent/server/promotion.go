@@ -79,8 +79,7 @@ func setState(w *api.Version, inv *inventory.Inventory, o *inventory.OSImage, v 
 		}
 	}
 	w.PromotedGroups = hostlist.Compress(groups)
-	history := inv.Promotions(o.NewGroup())
-	wasPromoted := len(history.Without(v.ID)) < len(history) && !inv.IsDraft(v, o.NewGroup())
+	wasPromoted := inv.Promotions(o.NewGroup()).Has(v.ID) && !inv.IsDraft(v, o.NewGroup())
 	switch {
 	case o.IsRolledBack(v.ID):
 		w.State = api.VersionRolledBack

@@ -78,9 +78,10 @@ func (s *Server) redeployRoutes() {
 			_, _ = io.Copy(ctx.BodyWriter(), f) // the client notices missing bytes
 		}}, nil
 	})
-	register(s, api.RoleOperator, "POST", api.PathRollouts, "Show the progress of a rollout in the status for 30 seconds", func(ctx context.Context, in *body[api.RolloutProgress]) (*none, error) {
+	register(s, api.RoleOperator, "POST", api.PathRollouts+"/{name}", "Show the progress of a rollout in the status for 30 seconds", func(ctx context.Context, in *change[api.RolloutProgress]) (*none, error) {
 		c := caller(ctx)
-		return &none{}, s.Redeploy.Board.Post(api.RolloutReport{Owner: c.Name, From: c.From, Progress: in.Body})
+		s.Redeploy.Board.Post(in.Name, api.RolloutStatus{Owner: c.Name, From: c.From, Commands: 1, RolloutProgress: in.Body})
+		return &none{}, nil
 	})
 	// A thousand commands can wait for one canary, so this request is much cheaper than a deployment.
 	on(s, api.RoleOperator, "GET", "/v1/turns/{name}", "List the selected nodes on which a rollout works", func(_ context.Context, in *named) ([]string, error) {

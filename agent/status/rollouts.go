@@ -1,9 +1,9 @@
 package status
 
 import (
+	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory/hostlist"
@@ -11,40 +11,34 @@ import (
 
 // rolloutsIn returns the running rollouts in the answers of the heads. Similar ones share an entry, because Slurm starts many at once.
 func rolloutsIn(answers map[string]api.HeadStatus) (list []api.RolloutStatus) {
-	latest := map[[2]string]api.RolloutReport{}
+	latest := map[string]api.RolloutStatus{}
 	for _, s := range answers {
-		for _, r := range s.Rollouts {
-			if r.Progress.Number > latest[r.Key()].Progress.Number { // a command can change to another head
-				latest[r.Key()] = r
+		for key, r := range s.Rollouts {
+			if r.Done >= latest[key].Done { // a command can change to another head
+				latest[key] = r
 			}
 		}
 	}
-	sums := map[string]api.RolloutStatus{}
-	for _, r := range latest {
-		p := r.Progress
-		if len(p.Nodes) == 0 {
-			continue
-		}
-		key := strings.Join(append([]string{r.Owner, r.From}, p.Versions...), "\n")
-		sum, exists := sums[key]
-		if !exists {
-			sum = api.RolloutStatus{Owner: r.Owner, From: r.From, Versions: append([]string{}, p.Versions...), Since: p.Since}
-		}
-		if p.Since.Before(sum.Since) {
-			sum.Since = p.Since
-		}
-		sum.Commands++
-		sum.Nodes = append(sum.Nodes, p.Nodes...)
-		sum.Total += len(p.Nodes)
-		sum.Done += p.Done
-		sum.Failed += p.Failed
-		sums[key] = sum
+	maps.DeleteFunc(latest, func(_ string, r api.RolloutStatus) bool { return r.Done >= len(r.Nodes) })
+	earliestFirst := func(a, b api.RolloutStatus) int {
+		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Owner, b.Owner))
 	}
-	for _, key := range slices.Sorted(maps.Keys(sums)) {
-		sum := sums[key]
+	for _, r := range slices.SortedFunc(maps.Values(latest), earliestFirst) {
+		at := slices.IndexFunc(list, func(sum api.RolloutStatus) bool {
+			return sum.Owner == r.Owner && sum.From == r.From && slices.Equal(sum.Versions, r.Versions)
+		})
+		if at >= 0 {
+			list[at].Commands++
+			list[at].Nodes = append(list[at].Nodes, r.Nodes...)
+			list[at].Done += r.Done
+			list[at].Failed += r.Failed
+		} else {
+			r.Nodes = slices.Clone(r.Nodes)
+			list = append(list, r)
+		}
+	}
+	for _, sum := range list {
 		hostlist.Sort(sum.Nodes)
-		sum.Nodes = slices.Compact(sum.Nodes)
-		list = append(list, sum)
 	}
 	return list
 }

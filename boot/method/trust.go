@@ -35,7 +35,7 @@ func ShimWarnings(inv *inventory.Inventory, o *inventory.OSImage, s inventory.Si
 	lost := slices.DeleteFunc(slices.Clone(before), func(name string) bool { return slices.Contains(s.ShimChains, name) })
 	if len(lost) > 0 {
 		all = append(all, fmt.Sprintf("the shim of osimage '%[1]s' is no longer signed under %[2]s, so nodes with Secure Boot need %[3]s in their firmware: "+
-			"check the nodes with 'mokutil --db', or run 'luna osimage rollback %[1]s'", o.Name, CAList(lost), issuers))
+			"check the nodes with 'mokutil --db' before they boot this version", o.Name, CAList(lost), issuers))
 	}
 	if nodes := refusingNodes(inv, o.ID, s); len(nodes) > 0 {
 		all = append(all, fmt.Sprintf("Secure Boot on %s will refuse the shim of osimage '%s', because the firmware lacked %s at the last installation: "+

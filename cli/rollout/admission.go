@@ -21,9 +21,7 @@ const waitInterval = 2 * time.Second
 func (r *rollout) ask(ctx context.Context, request canary.TurnRequest) (canary.Turns, error) {
 	request.Rollout = r.id
 	request.Canaries = r.Canaries
-	if !request.Plan { // see divide
-		request.Batch = r.Batch
-	}
+	request.Batch = r.Batch
 	request.Kexec = r.Kexec
 	request.Check = r.checkDigest()
 	request.Tests = r.tests()
@@ -146,6 +144,7 @@ func (r *rollout) await(ctx context.Context, busy []string) error {
 		if nodes == "" {
 			return nil
 		}
+		r.showProgress(ctx)
 		still, err := patiently(ctx, r.noHead, func() ([]string, error) { return r.cluster.Busy(ctx, nodes) })
 		if errors.Is(err, inventory.ErrNotFound) {
 			return nil // the heads know the new name of the node

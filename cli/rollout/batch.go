@@ -157,7 +157,7 @@ func (b *batch) poll(ctx context.Context) error {
 		b.lastLine = line
 		b.progress(line)
 	}
-	b.showProgress()
+	b.showProgress(ctx)
 	b.renew(open)
 	return b.record(ctx)
 }

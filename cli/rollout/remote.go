@@ -85,9 +85,11 @@ func (r *Remote) Busy(ctx context.Context, nodes string) ([]string, error) {
 	return fresh(*r.Head, func(c *api.Client) ([]string, error) { return c.Busy(ctx, nodes) })
 }
 
-// Beacon implements Cluster.
-func (r *Remote) Beacon(rollout string) (show func(api.RolloutProgress), end func()) {
-	return r.Head.Beacon(rollout)
+// Show implements Cluster.
+func (r *Remote) Show(ctx context.Context, rollout string, p api.RolloutProgress) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // the last message follows an interruption
+	defer cancel()
+	_ = r.Head.SendProgress(ctx, rollout, p) // the next message replaces a lost one
 }
 
 // Power implements Cluster.

@@ -6,6 +6,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -74,8 +75,8 @@ type Cluster interface {
 	Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns, error)
 	// Busy returns the nodes on which a rollout works.
 	Busy(ctx context.Context, nodes string) ([]string, error)
-	// Beacon shows the rollout in the status: see [api.Client.Beacon].
-	Beacon(rollout string) (show func(api.RolloutProgress), end func())
+	// Show tells the status how far a rollout has come.
+	Show(ctx context.Context, rollout string, p api.RolloutProgress)
 	// Power executes an operation of lpower, and returns the power state.
 	Power(ctx context.Context, node, do string) (string, error)
 	// Shutdown presses the power button, and waits up to limit until the machine is off. Without an error, the state is "on" if the
@@ -101,7 +102,8 @@ type rollout struct {
 	id        string
 	cluster   Cluster
 	progress  func(string)
-	show      func(api.RolloutProgress)
+	shown     api.RolloutProgress
+	shownAt   time.Time
 	nodes     []*node
 	byName    map[string]*node
 	namesOne  bool // a person has named a single node, which may then be in maintenance
@@ -140,9 +142,7 @@ type node struct {
 func Run(ctx context.Context, c Cluster, selection string, o Options, progress func(string)) (Report, error) {
 	r := &rollout{Options: o, id: rand.Text(), cluster: c, progress: progress, byName: map[string]*node{}}
 	r.namesOne = maintenance.NamesOne(selection) && o.Guard == nil
-	show, end := c.Beacon(r.id)
-	defer end()
-	r.show = show
+	defer r.showEnd(ctx)
 	stopped := ""
 	err := r.begin(ctx, selection)
 	for err == nil && stopped == "" && len(r.in(Pending)) > 0 {
@@ -241,7 +241,7 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 	if r.DryRun {
 		return r.plan(ctx, open)
 	}
-	r.showProgress()
+	r.showProgress(ctx)
 	if batch == nil && open != nil {
 		answer, err := r.ask(ctx, canary.TurnRequest{Wishes: r.wishes(ctx, open)})
 		if err != nil {
@@ -279,16 +279,24 @@ func (o Options) grow(size, returned int) int {
 	return size + min(returned, size)
 }
 
-// showProgress updates what luna status says about the rollout.
-func (r *rollout) showProgress() {
-	p := api.RolloutProgress{Nodes: names(r.nodes), Done: len(r.nodes) - len(r.in(Pending)), Failed: len(r.in(Failed))}
-	for _, n := range r.nodes {
-		if n.To != "" && n.State != Skipped && !slices.Contains(p.Versions, n.To) {
-			p.Versions = append(p.Versions, n.To)
-		}
+// showProgress updates what luna status says about the rollout, at intervals.
+func (r *rollout) showProgress(ctx context.Context) {
+	if time.Since(r.shownAt) < canary.RenewInterval {
+		return
 	}
-	slices.Sort(p.Versions)
-	r.show(p)
+	r.shownAt = time.Now()
+	versions := lists.Map(only(r.nodes, func(n *node) bool { return n.To != "" && n.State != Skipped }), func(n *node) string { return n.To })
+	r.shown = api.RolloutProgress{
+		Nodes: names(r.nodes), Versions: slices.Compact(slices.Sorted(slices.Values(versions))), Since: cmp.Or(r.shown.Since, r.shownAt),
+		Done: len(r.nodes) - len(r.in(Pending)), Failed: len(r.in(Failed)),
+	}
+	r.cluster.Show(ctx, r.id, r.shown)
+}
+
+func (r *rollout) showEnd(ctx context.Context) {
+	if r.shown.Done = len(r.shown.Nodes); r.shown.Done > 0 {
+		r.cluster.Show(ctx, r.id, r.shown)
+	}
 }
 
 // read describes nodes, and waits for a head if necessary.

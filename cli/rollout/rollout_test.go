@@ -119,9 +119,7 @@ func (s *site) Turns(context.Context, canary.TurnRequest) (canary.Turns, error) 
 
 func (s *site) Busy(context.Context, string) ([]string, error) { return nil, inventory.ErrNotFound }
 
-func (*site) Beacon(string) (show func(api.RolloutProgress), end func()) {
-	return func(api.RolloutProgress) {}, func() {}
-}
+func (*site) Show(context.Context, string, api.RolloutProgress) {}
 
 func (s *site) on(name string, do func(*machine) error) error {
 	s.mu.Lock()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -284,6 +285,16 @@ var versionStories = map[string]func(w *world){
 		w.expect("%cpu,-n1,n4", with(""), "n2 reboot, n3 reboot", "redeployed redeployed current")
 		w.expectBoots(2, 2, 2, 1)
 	},
+	"the status follows a rollout to its end, but no dry run": func(w *world) {
+		w.draft("")
+		for _, step := range [][2]string{{"dry-run", ""}, {"", "0/3 1/3 3/3"}} {
+			p := w.newProcess()
+			p.redeploy(w.t.Context(), "%cpu", with(step[0]))
+			if got := strings.Join(slices.Compact(p.shown), " "); got != step[1] {
+				w.t.Errorf("%s: the status has shown %q, want %q", step[0], got, step[1])
+			}
+		}
+	},
 	"an operator chooses no draft": func(w *world) {
 		w.draft("")
 		operator := w.newProcess()
@@ -326,6 +337,12 @@ var versionStories = map[string]func(w *world){
 		w.expectVersions(2, 2, 2, 2)
 		w.expectCanaries("n1", earlier, "n1")
 		w.expectBoots(3, 3, 3, 2)
+	},
+	"a rollback gives no group a draft": func(w *world) {
+		w.draft("kernel")
+		w.build("")
+		w.rollBackTo(w.versions[1])
+		w.expectBoots(3, 3, 3, 3)
 	},
 	"the status advises the rollback of a promoted version that has failed": func(w *world) {
 		w.build("sshd")

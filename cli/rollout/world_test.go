@@ -567,6 +567,7 @@ func (w *world) boot(h *host, method string) {
 type process struct {
 	*world
 	isKilled   atomic.Bool
+	shown      []string // in the status
 	killsJobs  bool
 	isOperator bool
 	mayPromote bool // an administrator has chosen a draft
@@ -654,8 +655,8 @@ func (p *process) Turns(ctx context.Context, r canary.TurnRequest) (canary.Turns
 	return answer, nil
 }
 
-func (*process) Beacon(string) (show func(api.RolloutProgress), end func()) {
-	return func(api.RolloutProgress) {}, func() {}
+func (p *process) Show(_ context.Context, _ string, progress api.RolloutProgress) {
+	p.shown = append(p.shown, fmt.Sprint(progress.Done, "/", len(progress.Nodes)))
 }
 
 func (p *process) Busy(_ context.Context, nodes string) ([]string, error) {

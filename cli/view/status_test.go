@@ -11,9 +11,9 @@ import (
 func TestStatusShowsRollouts(t *testing.T) {
 	since := time.Date(2027, 1, 9, 14, 2, 0, 0, time.Local)
 	text := StatusText(api.ClusterStatus{Rollouts: []api.RolloutStatus{
-		{Owner: "alice", From: "h2", Commands: 1, Nodes: []string{"c1", "c2", "c3"}, Versions: []string{"1111"}, Since: since, Total: 3, Done: 2, Failed: 1},
-		{Owner: "slurm", From: "10.30.0.9", Commands: 2, Nodes: []string{"g1", "n1"}, Versions: []string{"1111", "2222"}, Since: since, Total: 2},
-		{Owner: "eve", From: "h1", Commands: 1, Nodes: []string{"a\x1bb"}, Since: since, Total: 1},
+		{Owner: "alice", From: "h2", Commands: 1, RolloutProgress: api.RolloutProgress{Nodes: []string{"c1", "c2", "c3"}, Versions: []string{"1111"}, Since: since, Done: 2, Failed: 1}},
+		{Owner: "slurm", From: "10.30.0.9", Commands: 2, RolloutProgress: api.RolloutProgress{Nodes: []string{"g1", "n1"}, Versions: []string{"1111", "2222"}, Since: since}},
+		{Owner: "eve", From: "h1", Commands: 1, RolloutProgress: api.RolloutProgress{Nodes: []string{"a\x1bb"}, Since: since}},
 	}}, true, 0)
 	const want = `
 Rollout  c[1-3]: 2 of 3 done, 1 of them failed; by alice from h2 since 2027-01-09 14:02, to version 1111

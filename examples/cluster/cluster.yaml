@@ -23,7 +23,7 @@ networks:
     zone: false                             # your site's name servers know the other machines in it
 
 osimages:
-  compute:
+  compute: {}                               # luna osimage import has added it
 
 groups:
   compute:

@@ -37,14 +37,14 @@ func (p Build) Decide(v inventory.ImageVersion) (Decision, error) {
 	switch {
 	case doubt == "" || same:
 	case p.Force || newest.BuiltBy == p.Head || newest.BuiltBy == "":
-		d.Warning = fmt.Sprintf("%s. The new version may lack its changes. To return to them: luna osimage rollback %s --to %s", doubt, name, newest.ID)
+		d.Warning = fmt.Sprintf("%s. The new version may lack its changes. To return to them: luna osimage unpack %s --version %s", doubt, name, newest.ID)
 	default:
 		return d, inventory.Errorf(inventory.KindRefused, "osimage", name,
 			"on head '%s', %s. This build would revert its changes: build on that head, or get them with `luna osimage unpack %s`, or discard them with --force", p.Head, doubt, name)
 	}
 	// A copy of an older image directory can have the origin file of the newer image directory.
 	if _, exists := p.Inventory.Version(v.ID); exists && built && !same && doubt == "" && !p.OSImage.IsRolledBack(v.ID) {
-		d.Warning = fmt.Sprintf("the image directory has the files of the earlier version %s, so this build reverts the later changes. To return to them: luna osimage rollback %s --to %s", v.ID, name, newest.ID)
+		d.Warning = fmt.Sprintf("the image directory has the files of the earlier version %s, so this build reverts the later changes. To return to them: luna osimage unpack %s --version %s", v.ID, name, newest.ID)
 	}
 	root := p.Origin // the origin of the root file system of v
 	if p.BootOnly {

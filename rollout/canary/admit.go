@@ -305,9 +305,8 @@ func (l *Ledger) enter(s inventory.System, c inventory.Canary) {
 	known.Since = c.Since
 }
 
-// plan returns the turns of a rollout in which every node returns.
+// plan returns the turns of a rollout in which every node returns. The command divides their rounds into batches.
 func (l *Ledger) plan(r TurnRequest) (all Turns) {
-	size := cmp.Or(r.Batch, len(r.Wishes))
 	r.Batch = 0
 	r.Wishes = slices.Clone(r.Wishes)
 	for round := 0; ; round++ {
@@ -317,10 +316,7 @@ func (l *Ledger) plan(r TurnRequest) (all Turns) {
 			return all
 		}
 		isDone := map[string]bool{}
-		for i, turn := range answer.Turns {
-			if i > 0 && i%size == 0 && !turn.Canary {
-				round++
-			}
+		for _, turn := range answer.Turns {
 			turn.Round = round
 			all.Turns = append(all.Turns, turn)
 			isDone[turn.Node] = true

@@ -110,7 +110,7 @@ type Turns struct {
 // Turn permits the restart of a node.
 type Turn struct {
 	Node    string       `json:"node"`
-	Round   int          `json:"round,omitempty" doc:"plan: number of the batch, from 0"`
+	Round   int          `json:"round,omitempty" doc:"plan: number of the round, from 0; the size of a batch does not limit it"`
 	Canary  bool         `json:"canary,omitempty"`
 	Resumed bool         `json:"resumed,omitempty" doc:"an earlier rollout has begun the turn"`
 	Kexec   bool         `json:"kexec,omitempty" doc:"the restart may use kexec"`

@@ -19,10 +19,13 @@ func RollbackOf(inv *inventory.Inventory, o *inventory.OSImage, to string) (inve
 			c.Versions = append(c.Versions, v.ID)
 		}
 	}
+	history := inv.Promotions(o.NewGroup())
+	if isUntried := hasTarget && !history.Has(to); isUntried && slices.ContainsFunc(c.Versions, history.Has) {
+		return c, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "no group has had version %[2]s. To give it to all groups without a canary: luna osimage promote %[1]s %[2]s", o.Name, to)
+	}
 	if to != "" || c.Versions != nil {
 		return c, nil
 	}
-	history := inv.Promotions(o.NewGroup())
 	if len(history) < 2 {
 		return c, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "osimage '%[1]s' has no earlier promoted version: `luna osimage versions %[1]s` lists the versions", o.Name)
 	}

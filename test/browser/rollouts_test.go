@@ -12,11 +12,8 @@ import (
 func TestRunningRollout(t *testing.T) {
 	s := newStory(t, agenttest.Mesh(t, 1)[0])
 	const isShown = `document.body.innerText.includes("Running rollouts")`
-	p := api.RolloutProgress{Rollout: "r", Nodes: []string{"n1", markup}, Versions: []string{"1234567890abcdef"}, Since: time.Now(), Done: 1, Failed: 1}
-	send := func() {
-		p.Number++
-		must(t, s.head.SendProgress(t.Context(), p))
-	}
+	p := api.RolloutProgress{Nodes: []string{"n1", markup}, Versions: []string{"1234567890abcdef"}, Since: time.Now(), Done: 1, Failed: 1}
+	send := func() { must(t, s.head.SendProgress(t.Context(), "r", p)) }
 	send()
 	s.tab.wait(t, isShown)
 	for _, hash := range []string{"#/", "#/boot"} {
@@ -26,7 +23,7 @@ func TestRunningRollout(t *testing.T) {
 	if evaluate[bool](t, s.tab, `document.querySelector("main img") !== null`) {
 		t.Error("a name has created an element")
 	}
-	p.Nodes = nil
+	p.Done = 2
 	send()
 	s.tab.wait(t, "!"+isShown)
 	s.tab.noErrors(t, "rollout")

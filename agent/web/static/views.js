@@ -96,7 +96,7 @@ function rolloutsPanel() {
 	const rollouts = panel("Running rollouts", "/v1/status", s => s.rollouts &&
 		table(["Nodes", "Done", "Failed", "User", "Since", "Version"], s.rollouts.map(r => [
 			nodeLinks(r.nodes),
-			[el("div", {class: "nowrap"}, `${r.done.toLocaleString()} of ${r.total.toLocaleString()}`), el("progress", {max: r.total, value: r.done, "aria-label": "Rollout of " + r.owner})],
+			[el("div", {class: "nowrap"}, `${r.done.toLocaleString()} of ${r.nodes.length.toLocaleString()}`), el("progress", {max: r.nodes.length, value: r.done, "aria-label": "Rollout of " + r.owner})],
 			r.failed, `${r.owner} from ${r.from}` + (r.commands > 1 ? `, ${r.commands} commands` : ""), time(r.since), r.versions.map(shortID).join(", "),
 		])), "full");
 	rollouts.section.hidden = true;
