@@ -240,8 +240,9 @@ func TestBuildIsDraftAndPackPromotes(t *testing.T) {
 
 	s.luna("osimage promote compute " + draft.ID)
 	s.luna("osimage rollback compute")
-	if out := s.luna(buildCompute, "rolled-back version"); strings.Contains(out, promoted) || s.bootVersion().ID == draft.ID {
-		t.Errorf("the pack ends a rollback:\n%s", out)
+	s.refused(buildCompute, "is not promoted, because it is rolled back")
+	if s.bootVersion().ID == draft.ID {
+		t.Error("the pack ends a rollback")
 	}
 
 	s.luna("osimage clone compute --to copy -p " + site.tree + "-copy")

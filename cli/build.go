@@ -31,13 +31,13 @@ func osimageBuild(a *app) *cobra.Command {
 	c := named(&cobra.Command{
 		Use:     "build NAME",
 		Aliases: []string{"pack"},
-		Short:   "Build a new version from the image directory (pack also promotes it)",
+		Short:   "Build a new version from the image directory (also: pack)",
 		Long: `Build a new version from the directory of an osimage on the answering head. The command
 waits until enough heads have a copy.
 
 The version is a draft, which nodes do not boot until luna node redeploy %GROUP has tried it.
-With --promote, all groups get it at once. So they do with luna osimage pack, as in Luna 1.2,
-while no node has come up with the osimage, and if the heads have lost its promoted versions.
+With --promote, or under the command's name in Luna 1.2 (also: pack), all groups get it at once.
+So they do while no node has come up with the osimage, or if the heads have no promoted version.
 
 The head builds an initrd again only if something that goes into it has changed, and
 names the reason. So a build after a small change takes seconds.
@@ -84,7 +84,7 @@ has built that version, the command publishes nothing without --force.`,
 	f.BoolVarP(&r.CopyBoot, "copy_boot", "c", false, "copy the initrd from the image directory instead of building an initrd")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
 	f.BoolVar(&r.Force, "force", false, "also build from an image directory that lacks the changes of another head")
-	f.BoolVar(&r.Promote, "promote", false, "promote the version for all groups, without a canary; the default for pack")
+	f.BoolVar(&r.Promote, "promote", false, "promote the version for all groups, without a canary")
 	f.BoolVar(&r.Rebuild, "rebuild", false, "build the initrds even if they are up to date")
 	f.BoolVarP(&r.Verbose, "verbose", "v", false, "print the log of dracut also if the build succeeds")
 	f.StringVar(&r.Comment, "comment", "", "note about the version: one line of at most 200 characters")

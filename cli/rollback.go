@@ -18,8 +18,8 @@ which each node gets at its next installation, unless it is pinned. If a draft h
 its canary since that promotion, the command rolls back only this draft. Other drafts and the
 image directory do not change.
 
-With --to, roll back all versions after VERSION, drafts included, and give VERSION to the groups
-that lose theirs. The first digits of its ID are enough. luna undo reverts a rollback.`,
+With --to, roll back all versions after VERSION, drafts included. Each group returns to the
+last one that it still has. The first digits of its ID are enough. luna undo reverts a rollback.`,
 		Example: `  luna osimage rollback compute
   luna osimage rollback compute --to 5f0c2a9b`,
 		RunE: a.do(func(ctx context.Context, s *session) error {

@@ -41,7 +41,10 @@ func (n *node) erasedBy(r finding.Advice) string {
 // adapt returns the command that has the effect of a remedy on the node.
 func (n *node) adapt(r finding.Advice, nodes string) finding.Advice {
 	r.Command = strings.TrimSpace(r.Command) // without options
+	failed, exists := n.site.Inventory.Version(n.lastFailure().System.Version)
 	switch {
+	case exists && n.site.Inventory.IsDraft(failed, n.group) && r.Command == "luna node redeploy "+nodes+" --force":
+		r.Command += " --version " + failed.ID // or the options of the draft would test the promoted version
 	case r.Has(startsService) && n.LocalBoot: // localboot has priority over service
 		r.Command += " localboot=no"
 		r.Effect += ". Afterwards, set service=no and localboot=yes together"

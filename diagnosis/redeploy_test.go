@@ -55,6 +55,20 @@ func TestFailedRedeployment(t *testing.T) {
 	}
 }
 
+func TestFailedDraftIsTriedAgainByItsID(t *testing.T) {
+	s := newStory(t, "2h", "1m", "draft")
+	image, _ := s.View().OSImage("compute")
+	draft, _ := s.View().Draft(image.NewGroup())
+	s.record("failed")
+	n, _ := s.View().Node("node001")
+	attempt := s.View().Attempt(n.ID)
+	attempt.Failure.System.Version = draft.ID
+	s.do(t, s.ago, inventory.RecordRollout{Attempts: []inventory.Attempt{attempt}})
+	if f := s.finding("failed-redeployment", state.Up); !strings.Contains(fmt.Sprint(f.Remedies), "node001 --force --version "+draft.ID) {
+		t.Errorf("remedies %v", f.Remedies)
+	}
+}
+
 func TestEndOfAFailedRedeployment(t *testing.T) {
 	for _, end := range []string{"1m", "healthy"} {
 		s := newStory(t, "2h", "mode", "1m", "failed", end)

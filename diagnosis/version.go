@@ -57,6 +57,10 @@ func (n *node) withoutOtherVersions(effects []outdated.Edit, o onset) []outdated
 		}
 	}
 	return slices.DeleteFunc(effects, func(e outdated.Edit) bool {
+		if _, after, _ := e.Objects(); e.Field == outdated.Promoted && o.bad.Version != "" {
+			g, isGroup := after.(*inventory.Group)
+			return !isGroup || g.Promoted.Last() != o.bad.Version
+		}
 		if !isBuild(e) {
 			return false
 		}
@@ -143,7 +147,5 @@ func rollback(n *node, o onset) remedies {
 	}
 	// The previous version may have the problem too.
 	to := 1 + max(0, slices.IndexFunc(promoted[1:], func(v *inventory.ImageVersion) bool { return o.worked[v.ID] }))
-	g := *n.group
-	g.Promoted = inventory.Promotions{{Version: promoted[to].ID}, {Version: promoted[0].ID}}
-	return remedies{try(canary.Rollback(inv, &g, n.Node), "let the nodes boot the earlier version "+promoted[to].ID, ofImage)}
+	return remedies{try(canary.RollbackTo(inv, n.group, promoted[to].ID), "let the nodes boot the earlier version "+promoted[to].ID, ofImage)}
 }

@@ -117,19 +117,8 @@ func rollBack(tx *inventory.Tx, c inventory.RollBack) error {
 	if !ok {
 		return inventory.NotFound("osimage", c.OSImage)
 	}
-	to, err := readyVersion(tx, o, c.To)
-	if c.To != "" && err != nil {
-		return err
-	}
-	markRolledBack(tx, *o, c.Versions, c.To)
-	editHistories(tx, o, func(g *inventory.Group) inventory.Promotions {
-		rest := *g
-		rest.Promoted = g.Promoted.Without(c.Versions...)
-		if to != nil && slices.Contains(c.Versions, g.Promoted.Last()) {
-			return tx.After(&rest, to)
-		}
-		return rest.Promoted
-	})
+	markRolledBack(tx, *o, c.Versions, "")
+	editHistories(tx, o, func(g *inventory.Group) inventory.Promotions { return g.Promoted.Without(c.Versions...) })
 	if _, remains := tx.BootVersion(o.ID); !remains {
 		return inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "osimage '%[1]s' has no earlier version that nodes can boot: `luna osimage versions %[1]s` lists the versions", o.Name)
 	}

@@ -119,13 +119,10 @@ func (s *versionSite) command(step string) inventory.Command {
 		return inventory.RecordRollout{Promotions: ofGroup}
 	case "failures":
 		return inventory.RecordRollout{Rollbacks: ofGroup}
-	case "rollback": // VERSIONS [TO]
+	case "rollback":
 		c := inventory.RollBack{OSImage: image}
 		for _, digit := range arg {
 			c.Versions = append(c.Versions, versionID(string(digit)))
-		}
-		if second != "" {
-			c.To = versionID(second)
 		}
 		return c
 	case "drop":
@@ -218,8 +215,7 @@ func TestVersionsOfGroups(t *testing.T) {
 		"image without build": inUse + "group b j, = a:1 b: new:1 of 1, build 8, = a:1 b:8 new:1 of 1",
 
 		"rollback":             split + "rollback 3, rollback 3, = a:12 b:12 new:12 of 12-3, rollback 2, !rollback 1, = a:1 b:1 new:1 of 1-2-3",
-		"rollback to":          split + "!rollback 3 7, rollback 3 1, = a:21 b:12 new:21 of 12-3",
-		"rollback to a draft":  inUse + "build 2, pack 3, rollback 3 2, = a:12 b:12 new:12 of 12-3",
+		"rollback of two":      split + "rollback 23, = a:1 b:1 new:1 of 1-2-3",
 		"group loses all":      inUse + "build 2, canary 2 a, rollback 1, = a:2 b:2 new:2 of -12",
 		"end of a rollback":    split + "rollback 3, pack 3, = a:12 b:12 new:12 of 12-3, promote 3, = a:123 b:123 new:123 of 123",
 		"failures":             split + "failures 3 b, failures 3 a, failures 3 a, = a:12 b:12 new:12 of 123, canary 3 a, = a:123 b:12 new:123 of 123",

@@ -235,7 +235,7 @@ func (g generator) version() inventory.Command {
 	case 2, 3:
 		return inventory.PromoteVersion{OSImage: image, Version: id}
 	case 4, 5:
-		return inventory.RollBack{OSImage: image, Versions: []string{id}, To: g.one("", g.versionID())}
+		return inventory.RollBack{OSImage: image, Versions: []string{id}}
 	case 6:
 		return inventory.RecordRollout{Promotions: ofGroup}
 	case 7:

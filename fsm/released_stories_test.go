@@ -76,7 +76,7 @@ func ruleStories() []string {
 		"1h pack stage hold spare stage-spare pack-spare:9 delete-spare undo",
 		// Drafts, the histories of groups, and rollbacks.
 		build + diskless + build + "drop:1 move canary-promotes canary-promotes promote undo promote:1" + builds + "drop:4 1h pack-promote promote hold" + builds,
-		diskless + build + "promote roll-back roll-back:1 undo undo repack promote move undo:1" + build + "promote" + build + "roll-back-to:2 roll-back-to:9",
+		diskless + build + "promote roll-back roll-back:1 undo undo repack promote move undo:1" + build + "promote" + build + "roll-back-two:2 roll-back-two:9",
 		diskless + build + "promote move group-fails group-fails move-back group-fails canary-promotes repack:1 canary-promotes:1 restore" + build,
 		diskless + "move move-back" + build + "promote delete-other image-options roll-back undo:2 undo:2 spare other-image pack-spare:9 undo:1",
 		"spare pack-spare:9 undo:1 undo" + diskless + build + "roll-back 1h pack-promote:1 lose:1 promote",

@@ -44,7 +44,6 @@ func (c PromoteVersion) Validate() error { return nil }
 type RollBack struct {
 	OSImage  string   `json:"osimage"`
 	Versions []string `json:"versions"`
-	To       string   `json:"to,omitempty"` // for the groups that lose their version; by default their previous one
 }
 
 func (c RollBack) Validate() error { return nil }

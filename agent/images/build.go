@@ -161,6 +161,9 @@ func (p *builder) run(ctx context.Context, by inventory.Asker, r api.BuildReques
 	}
 	d, err := origin.Build{Inventory: p.start, OSImage: o, Head: p.mesh.Name, Origin: from, BootOnly: r.Boot, Force: r.Force}.Decide(v)
 	d.Command.Promote = r.Promote
+	if err == nil && r.Promote && o.IsRolledBack(v.ID) { // a script would go on to reboot nodes
+		err = inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "version %s is not promoted, because it is rolled back", v.ID)
+	}
 	if err == nil {
 		err = p.test(ctx, v, r.Test)
 	}
@@ -191,7 +194,7 @@ func (p *builder) announce(c inventory.PublishVersion) {
 		return
 	}
 	audience, warning := targets.OfBuild(after, c.Version.ID)
-	if c.Promote && !p.osimage.IsRolledBack(c.Version.ID) {
+	if c.Promote {
 		audience = "promoted without a canary: " + audience
 	}
 	p.progress(api.JobEvent{Phase: "publish", Message: audience})

@@ -30,6 +30,9 @@ func promotionOf(inv *inventory.Inventory, name, version string) (c inventory.Pr
 	if !exists {
 		return c, inventory.Errorf(inventory.KindRefused, "osimage", name, "osimage '%[1]s' has no version to promote: luna osimage build %[1]s", name)
 	}
+	if isAbandoned := newest != inv.SortedVersions(o.ID)[0] && !inv.Promotions(o.NewGroup()).Has(newest.ID); isAbandoned {
+		return c, inventory.Errorf(inventory.KindRefused, "osimage", name, "the newest build is rolled back. Name the version: luna osimage promote %s VERSION", name)
+	}
 	if failedOn := canary.FailedOn(inv, newest.ID); failedOn != "" {
 		return c, inventory.Errorf(inventory.KindRefused, "osimage", name, "the newest version has failed on %s. To promote it anyway: luna osimage promote %s %s", failedOn, name, newest.ID)
 	}

@@ -161,7 +161,8 @@ func (s *site) login(d api.Deployment, method string) error {
 	})
 }
 
-func (s *site) Kexec(_ context.Context, d api.Deployment, _ bool) error  { return s.login(d, ByKexec) }
+func (s *site) Kexec(_ context.Context, d api.Deployment, _ bool) error { return s.login(d, ByKexec) }
+
 func (s *site) Reboot(_ context.Context, d api.Deployment, _ bool) error { return s.login(d, ByReboot) }
 
 func (s *site) Shutdown(ctx context.Context, node string, _ time.Duration) (string, error) {

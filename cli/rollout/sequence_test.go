@@ -151,10 +151,10 @@ func (s *sequence) changeOptions() {
 
 // takeBack brings an earlier version, file or option back, which may be broken, too.
 func (s *sequence) takeBack() {
-	switch what := pick(s, "version", "file", "option"); {
-	case what == "version":
+	switch pick(s, "version", "file", "option") {
+	case "version":
 		s.rollBackTo(s.machine.View().SortedVersions(s.image().ID)[pick(s, 0, 1)%s.machine.View().Count("version")].ID)
-	case what == "option":
+	case "option":
 		s.setOptions(pick(s, s.options...))
 	default:
 		s.setFile(pick(s, s.files...))

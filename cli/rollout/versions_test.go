@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,8 +74,8 @@ func (w *world) followPromotions(c inventory.Command) {
 		losers := slices.DeleteFunc(slices.Clone(groups), func(g string) bool { return !slices.Contains(c.Versions, w.latest(g)) })
 		w.promoted = w.promoted.without(c.Versions, groups...)
 		for _, g := range losers {
-			if c.To != "" || w.latest(g) == "" { // the latter has been promoted for another group
-				w.promoted = w.promoted.with(cmp.Or(c.To, w.image().Promoted.Last()), g)
+			if w.latest(g) == "" { // it gets what was promoted for another group
+				w.promoted = w.promoted.with(w.image().Promoted.Last(), g)
 			}
 		}
 	case inventory.UndoChange:
@@ -337,6 +336,24 @@ var versionStories = map[string]func(w *world){
 		w.expectVersions(2, 2, 2, 2)
 		w.expectCanaries("n1", earlier, "n1")
 		w.expectBoots(3, 3, 3, 2)
+	},
+	"each group returns to its own version, and the advice spares the others": func(w *world) {
+		w.draft("")
+		w.expectCanaries("%cpu", with(""), "n1")
+		w.build("sshd")
+		w.expect("n4", with(""), "n4 reboot", "failed .*")
+		w.expectWarning("has failed on n4.*: luna osimage rollback compute$")
+		w.rollBackTo(w.versions[1])
+		w.expectBoots(2, 2, 2, 1)
+	},
+	"the check of a failed draft does not count against the promoted version": func(w *world) {
+		w.draft("check")
+		w.expect("%cpu", with("check"), "n1 reboot", cpuFails)
+		w.locked(func() { w.faults[w.versions[0]] = "check" })
+		w.expect("n1", with("check force"), "n1 reboot", "failed .*")
+		if nodes := canary.FailedOn(w.machine.View(), w.versions[0]); nodes != "" {
+			w.t.Errorf("the promoted version has failed on %s", nodes)
+		}
 	},
 	"a rollback gives no group a draft": func(w *world) {
 		w.draft("kernel")

@@ -19,9 +19,11 @@ const (
 
 // recordFailure changes the trials for a failed node, and returns its new record.
 func (l *Ledger) recordFailure(a inventory.Attempt, f Facts, r TurnRequest, result TurnResult) inventory.Attempt {
-	change := cmp.Or(a.Change, a.Failure.Change) // a further try has what the last one had
+	change := a.Change
 	if a.Upgrades {
 		change = inventory.ChangesVersion
+	} else if change == "" && a.Failure.System.Version == a.System.Version { // a further try has what the last one had
+		change = a.Failure.Change
 	}
 	a.Failure = inventory.Failure{
 		System: failedSystem(a, f, result), Reason: cmp.Or(state.OneLine(result.Reason), "no reason was given"), Check: r.failedTest(result),

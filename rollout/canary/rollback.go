@@ -10,8 +10,11 @@ import (
 // RollbackOf returns the command that takes back the last promotion of an osimage, or all versions after the version to. Drafts that have
 // failed since that promotion are taken back in its place, because their canaries are what the administrator has just seen fail.
 func RollbackOf(inv *inventory.Inventory, o *inventory.OSImage, to string) (inventory.RollBack, error) {
-	c := inventory.RollBack{OSImage: o.Name, To: to}
+	c := inventory.RollBack{OSImage: o.Name}
 	target, hasTarget := inv.Version(to)
+	if to != "" && (!hasTarget || target.Image != o.ID) {
+		return c, inventory.Errorf(inventory.KindNotFound, "version", to, "osimage '%[1]s' has no version '%.40[2]s': `luna osimage versions %[1]s` lists the versions", o.Name, to)
+	}
 	for _, v := range inv.SortedVersions(o.ID) {
 		isFailedDraft := to == "" && inv.IsDraft(v, o.NewGroup()) && FailedOn(inv, v.ID) != ""
 		isLater := hasTarget && (v.Compare(target) > 0 || wasPromotedAfter(inv, o, v, target))
@@ -31,12 +34,16 @@ func RollbackOf(inv *inventory.Inventory, o *inventory.OSImage, to string) (inve
 	}
 	for _, p := range slices.Backward(history[1:]) { // no group is to return to a failed version
 		isOfGroup := slices.ContainsFunc(inv.GroupsOf(o.ID), func(g *inventory.Group) bool { return g.Promoted.Last() == p.Version })
-		if c.Versions != nil && (isOfGroup || FailedOn(inv, p.Version) == "") {
+		if c.Versions != nil && (isOfGroup || !hasOnlyFailed(inv, p.Version)) {
 			break
 		}
 		c.Versions = append(c.Versions, p.Version)
 	}
 	return c, nil
+}
+
+func hasOnlyFailed(inv *inventory.Inventory, version string) bool {
+	return FailedOn(inv, version) != "" && !inv.Proof(version).HasReturn()
 }
 
 // wasPromotedAfter matters if a build has repeated the earlier version, and so has made it the newest one.
@@ -50,7 +57,7 @@ func wasPromotedAfter(inv *inventory.Inventory, o *inventory.OSImage, v, earlier
 // for the group. The command takes nothing from other groups that works for them.
 func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) string {
 	promoted := inv.PromotedVersions(g)
-	for len(promoted) > 1 && HasFailed(inv.Proof(promoted[1].ID), g.ID) {
+	for len(promoted) > 1 && hasOnlyFailed(inv, promoted[1].ID) {
 		promoted = slices.Delete(promoted, 1, 2)
 	}
 	if pin, isPinned := inventory.PinOf(g, n); isPinned && promoted != nil && promoted[0].ID != pin.Version {
@@ -61,11 +68,22 @@ func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) s
 	if len(promoted) < 2 {
 		return ""
 	}
-	last, _ := inv.BootVersion(g.OSImage)
-	p := inv.Proof(promoted[0].ID)
-	if worksElsewhere := HasFailed(p, g.ID) && IsProven(p); worksElsewhere || last != promoted[0] {
-		return fmt.Sprintf("luna group set %s version=%s", g.Name, promoted[1].ID)
-	}
+	return RollbackTo(inv, g, promoted[1].ID)
+}
+
+// RollbackTo returns the command that returns a group to one of its earlier versions.
+func RollbackTo(inv *inventory.Inventory, g *inventory.Group, to string) string {
+	history := inv.Promotions(g)
 	image, _ := inv.OSImageByID(g.OSImage)
-	return "luna osimage rollback " + image.Name + " --to " + promoted[1].ID
+	p := inv.Proof(history.Last())
+	named, _ := RollbackOf(inv, image, to)
+	plain, _ := RollbackOf(inv, image, "")
+	takesOthers := slices.ContainsFunc(named.Versions, func(id string) bool { return !history.Has(id) })
+	switch worksElsewhere := HasFailed(p, g.ID) && IsProven(p); {
+	case worksElsewhere, takesOthers && !slices.Contains(plain.Versions, history.Last()):
+		return fmt.Sprintf("luna group set %s version=%s", g.Name, to)
+	case takesOthers:
+		return "luna osimage rollback " + image.Name
+	}
+	return "luna osimage rollback " + image.Name + " --to " + to
 }

@@ -90,7 +90,7 @@ options:
     version_added: "2.2.0"
   rollback_to:
     description:
-      - Roll back all versions after the one with this ID, and give that one to the groups that lose theirs. The first digits of the ID are enough.
+      - Roll back all versions after the one with this ID. The first digits of the ID are enough.
       - C(previous) takes back the last promotion, as C(luna osimage rollback) does. So each run of such a task goes back one more version.
     type: str
   source:
@@ -316,6 +316,8 @@ def promote(task: Task, built: Optional[str]) -> None:
     if version == "newest":
         version = built or next((v["id"] for v in image["versions"] if v["state"] != "rolled-back"), None)
         state = next((v["state"] for v in image["versions"] if v["id"] == version), None)
+        if state == "draft" and not built:  # one from before a rolled-back build is probably abandoned
+            version, state = image["versions"][0]["id"], image["versions"][0]["state"]
         if state in ("rolled-back", "failed") and not (task.check and p["pack"]):  # the build can correct the version
             text = "version %s of '%s' has the state %s: correct the tree, or name the version in promote" % (version, task.name, state)
             raise Refused("refused", text, task.noun, task.name)
