@@ -50,30 +50,28 @@ func TestPackageListIsAStep(t *testing.T) {
 }
 
 func TestDefaultsOfDiff(t *testing.T) {
-	returned := &inventory.Proof{Version: "b", Trials: []inventory.Trial{{BackAndHealthy: true}}}
 	for _, c := range []struct {
-		name, rolledBack, hasRun, replicating string
-		proof                                 *inventory.Proof
-		want                                  string // FROM and TO; empty for a refusal
+		name, promoted, rolledBack, replicating string
+		want                                    string // FROM and TO; empty for a refusal
 	}{
-		{name: "no version has run", want: "cd"},
-		{name: "an earlier version has run", hasRun: "a", want: "ad"},
-		{name: "a canary has returned", hasRun: "a", proof: returned, want: "bd"},
-		{name: "nodes boot another version", hasRun: "a", replicating: "d", want: "cd"},
-		{name: "after a rollback", rolledBack: "d", hasRun: "d", want: "bc"},
-		{name: "after a rollback to the first version", rolledBack: "b,c,d", want: "da"},
+		{name: "nothing is promoted", want: "cd"},
+		{name: "a draft", promoted: "a", want: "ad"},
+		{name: "the newest version is promoted", promoted: "abd", want: "bd"},
+		{name: "nodes boot another version", promoted: "acd", replicating: "d", want: "cd"},
+		{name: "after a rollback", promoted: "bc", rolledBack: "d", want: "bc"},
+		{name: "after a rollback to the first version", promoted: "a", rolledBack: "b,c,d", want: "da"},
 		{name: "all are rolled back", rolledBack: "a,b,c,d"},
 	} {
 		image := &inventory.OSImage{ID: 1, Name: "compute"}
 		image.RolledBack = c.rolledBack
+		for _, id := range c.promoted {
+			image.Promoted = append(image.Promoted, inventory.Promotion{Version: string(id)})
+		}
 		records := []any{image}
 		for i, id := range []string{"a", "b", "c", "d"} {
-			v := &inventory.ImageVersion{ID: id, Image: image.ID, HasRun: id == c.hasRun, Ready: id != c.replicating}
+			v := &inventory.ImageVersion{ID: id, Image: image.ID, Ready: id != c.replicating}
 			v.Serial = uint64(i + 1)
 			records = append(records, v)
-		}
-		if c.proof != nil {
-			records = append(records, c.proof)
 		}
 		got := ""
 		from, to, err := versionsToCompare(inventoryWith(inventory.FormatVersion, records...), "compute", "", "")
