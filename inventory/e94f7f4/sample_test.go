@@ -61,14 +61,16 @@ func ask(t *testing.T, h *agenttest.Head, method, path, body string, status int)
 	return b
 }
 
-// arrived verifies that each value of e94f7f4 is in a present answer. Only seed_seconds is dropped, and ranges and empty scripts
-// have another form.
+// arrived verifies that each value of e94f7f4 is in a present answer. Only seed_seconds is dropped, and ranges, empty scripts
+// and the states of versions have another form.
 func arrived(t *testing.T, path string, old, now any) {
 	t.Helper()
 	fields, isObject := old.(map[string]any)
 	list, isList := old.([]any)
 	switch {
 	case strings.HasSuffix(path, ".seed_seconds"), strings.HasSuffix(path, "script") && old == "" && now == nil:
+	case old == "boots" && strings.HasSuffix(path, ".state"):
+		arrived(t, path, "promoted", now)
 	case isObject && strings.HasSuffix(path, ".dhcp_range"):
 		arrived(t, path, fmt.Sprint(fields["start"], "-", fields["end"]), now)
 	case isObject:
