@@ -171,7 +171,10 @@ func newestField(t reflect.Type) int {
 // then exports the same document.
 func wholeIn[T any](inv *Inventory, v T) Patch[T] {
 	p := Whole(v)
-	for _, f := range p.table().fields {
+	for i, f := range p.table().fields {
+		if f.Hidden && inv.Format() == PreviousFormat {
+			p.given |= 1 << i
+		}
 		if f.Since > 0 && f.Since > inv.Format() {
 			p = p.Drop(f.Name)
 		}

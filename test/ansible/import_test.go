@@ -56,7 +56,7 @@ func TestImportAndUnpack(t *testing.T) {
 	}
 	out, err := s.Heads[0].Luna(t.Context(), "osimage", "show", "compute", "-o", "yaml")
 	must(t, err)
-	for _, words := range []string{"source: " + dir + "/tree.tar", "kernopts: quiet", "state: boots"} {
+	for _, words := range []string{"source: " + dir + "/tree.tar", "kernopts: quiet", "state: promoted"} {
 		if !strings.Contains(out, words) {
 			t.Errorf("the osimage lacks %q:\n%s", words, out)
 		}
