@@ -189,9 +189,9 @@ func (m *mesh) ask(ctx context.Context, h *site.Head, args ...string) (string, e
 	return string(out), nil
 }
 
-// unsetNewField matches the lines that the new format adds to an export: fields of later releases without a value.
+// unsetNewField matches the lines that the new format adds to an export or removes from it: fields without a value.
 func unsetNewField(oldFormat int) *regexp.Regexp {
-	var names []string
+	names := []string{"staged", "withdrawn"}
 	fields := slices.Clone(inventory.FieldsOf("cluster"))
 	for _, s := range inventory.Sections {
 		fields = append(fields, inventory.FieldsOf(s.Object)...)
