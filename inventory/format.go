@@ -172,7 +172,7 @@ func newestField(t reflect.Type) int {
 func wholeIn[T any](inv *Inventory, v T) Patch[T] {
 	p := Whole(v)
 	for i, f := range p.table().fields {
-		if f.Hidden && inv.Format() == PreviousFormat {
+		if f.Hidden && inv.Format() < FormatGroupVersions {
 			p.given |= 1 << i
 		}
 		if f.Since > 0 && f.Since > inv.Format() {
