@@ -63,7 +63,8 @@ func (o Options) draftFor(d api.Deployment, namesGroup bool) (_ canary.Draft, is
 		if len(drafts) == 0 || !drafts[0].IsNewest {
 			return canary.Draft{}, false, nil
 		}
-		return drafts[0], namesGroup && d.IsAdmin && o.Version == "" && !o.Promoted && !o.Settings, nil
+		staysPromoted := o.Version != "" || o.Promoted || o.Settings
+		return drafts[0], namesGroup && d.IsAdmin && !staysPromoted, nil
 	}
 	drafts = slices.DeleteFunc(slices.Clone(drafts), func(draft canary.Draft) bool { return !isNamed(draft.ID) })
 	if len(drafts) != 1 {
