@@ -107,7 +107,7 @@ func TestDrafts(t *testing.T) {
 
 	s.luna("osimage promote compute --dry-run", "after this change, version "+draft+" (built by", "gpu")
 	s.boots(firstVersion, "n3")
-	s.luna("osimage promote compute", "nodes of group compute,gpu,login get it")
+	s.luna("osimage promote compute", "nodes of group gpu change from version "+firstVersion+" to "+draft, "nodes of group compute,login keep version "+draft)
 	s.boots(draft, "n3")
 	s.luna("osimage promote compute", "nothing was changed")
 	s.luna("undo")
@@ -138,6 +138,7 @@ func TestWayBack(t *testing.T) {
 	s.luna("node set n2 version=6666 --dry-run", "n2 will boot version "+newest+", which has failed on n1")
 	s.refused("osimage promote compute", "has failed on n1", "luna osimage promote compute "+newest)
 	s.luna("osimage rollback compute", "keep version "+second, "version "+newest+" is rolled back")
+	s.refused("osimage promote compute", "the newest build is rolled back")
 	s.luna("osimage promote compute 6666")
 	s.boots(newest, "n2")
 }
@@ -189,6 +190,7 @@ func TestOnlyAdministratorsPromote(t *testing.T) {
 	}
 	s.boots(draft, "n1")
 	s.boots(firstVersion, "n2")
+	s.refused("osimage promote compute", "n1, or has no result there")
 	s.head.Do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n1", Stage: inventory.StageRequest, Version: draft, Time: time.Now()}}})
 	s.runs("n1", draft)
 	request.Wishes = nil
@@ -211,8 +213,8 @@ func TestBuildIsDraftAndPackPromotes(t *testing.T) {
 	s.runs("n1", s.bootVersion().ID)
 	const promoted = "promoted without a canary: nodes of group"
 	for command, says := range map[string]string{
-		"osimage build compute -c":                "until this one is promoted for them",
-		"osimage pack compute -c --promote=false": "until this one is promoted for them",
+		"osimage build compute -c":                "the version is a draft, so nodes of group compute keep version",
+		"osimage pack compute -c --promote=false": "the version is a draft, so nodes of group compute keep version",
 		"osimage build compute -c --promote":      promoted,
 		"osimage pack compute -c":                 promoted,
 		"osimage pack --name compute --copy":      promoted,

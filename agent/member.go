@@ -109,7 +109,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 		m.nodes = bootserver.New(m.mesh, m.images, m.logins, m.switches, m.events, registry, m.serveNodes)
 		redeployments.Sent = m.nodes.RecordSent
 	}
-	m.leaderTasks = append(leader.Tasks(m.mesh, reporter), redeployments.EndLapsedTurns)
+	m.leaderTasks = append(leader.Tasks(m.mesh, reporter), redeployments.EndHolds)
 	authority := membership.NewAuthority(m.mesh, reporter)
 	m.doctor = doctor.New(m.mesh, m.events, m.switches)
 	m.server = &server.Server{

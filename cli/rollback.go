@@ -14,9 +14,9 @@ func osimageRollback(a *app) *cobra.Command {
 		Use:   "rollback NAME",
 		Short: "Let the nodes boot the previous version of an osimage",
 		Long: `Take back the last promotion. The groups that have this version return to their previous one,
-which each node gets at its next installation, unless it is pinned. If a draft has failed on
-its canary since that promotion, the command rolls back only this draft. Other drafts and the
-image directory do not change.
+which each node gets at its next installation, unless it is pinned. If a canary has got a draft
+since that promotion, and has not passed, the command rolls back only this draft. Other drafts
+and the image directory do not change.
 
 With --to, roll back all versions after VERSION, drafts included. Each group returns to the
 last one that it still has. The first digits of its ID are enough. luna undo reverts a rollback.`,

@@ -9,6 +9,7 @@ import (
 	"github.com/clustervision/luna/checks/erasure"
 	"github.com/clustervision/luna/internal/finding"
 	"github.com/clustervision/luna/internal/lists"
+	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
@@ -122,22 +123,16 @@ func changedSince(f Facts, name string) []string {
 
 // failedChangeNotes returns the warnings of the status about the groups of the selected nodes. Without a selection, Explain has them.
 func (s *site) failedChangeNotes() (notes []api.Finding) {
-	view := canary.NewView(s.Inventory, s.Now, nil)
-	var texts []string
+	var selected []*inventory.Node
 	for _, name := range s.Selected {
-		n, exists := s.Inventory.Node(name)
-		if !exists {
-			continue
+		if n, exists := s.Inventory.Node(name); exists {
+			selected = append(selected, n)
 		}
-		for _, w := range view.WarningsOf(n) {
-			if slices.Contains(texts, w.Text) {
-				continue
-			}
-			texts = append(texts, w.Text)
-			note := s.ofWarning(&rule{name: "failed-change", heading: "{text}", cause: "{text}"}, because().with("text", finding.Summary(w.Warning)), w.Warning)
-			note.Note = true
-			notes = append(notes, note)
-		}
+	}
+	for _, w := range canary.NewView(s.Inventory, s.Now, nil).WarningsOf(selected...) {
+		note := s.ofWarning(&rule{name: "failed-change", heading: "{text}", cause: "{text}"}, because().with("text", finding.Summary(w.Warning)), w.Warning)
+		note.Note = true
+		notes = append(notes, note)
 	}
 	return notes
 }

@@ -5074,6 +5074,9 @@ components:
         blocks:
           description: the target version counts as failed until this canary has restarted and is healthy
           type: boolean
+        canary:
+          description: the node is a canary without a result
+          type: boolean
         change:
           description: "what was new to the failed node: version, settings, values, lists or unknown"
           type: string
@@ -5653,9 +5656,6 @@ components:
     TurnObstacle:
       additionalProperties: false
       properties:
-        by_check:
-          description: the canary has failed a check that this rollout does not have
-          type: boolean
         failure:
           description: why the canary has failed; empty if it has no result
           type: string
@@ -5665,7 +5665,7 @@ components:
           description: a restart of the canary would try the system again
           type: boolean
         test:
-          description: "by_check: the digest of the check, or the name of a further test"
+          description: test that the canary has not passed, if this rollout cannot make it
           type: string
         version:
           type: string
@@ -5753,9 +5753,6 @@ components:
     TurnResult:
       additionalProperties: false
       properties:
-        by_check:
-          description: the node has not passed the check
-          type: boolean
         kexec:
           description: a kexec has begun
           type: boolean
@@ -5785,10 +5782,8 @@ components:
           description: the SSH server of the new system answers
           type: boolean
         test:
-          description: further test that the node has not passed
-          enum:
-            - login
-            - scheduler
+          description: "test that the node has not passed: login, scheduler, or the digest of the check"
+          maxLength: 64
           type: string
       required:
         - node

@@ -59,14 +59,11 @@ func markInUse(tx *inventory.Tx, image inventory.ID) {
 
 // readyVersion returns a version that the nodes of an osimage can boot.
 func readyVersion(tx *inventory.Tx, o *inventory.OSImage, id string) (*inventory.ImageVersion, error) {
-	v, exists := tx.Version(id)
-	if !exists || v.Image != o.ID {
-		return nil, inventory.Errorf(inventory.KindNotFound, "version", id, "osimage '%[1]s' has no version '%.40[2]s': `luna osimage versions %[1]s` lists the versions", o.Name, id)
+	v, err := tx.VersionOf(o, id)
+	if err == nil && !v.Ready {
+		err = inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "version %s cannot be booted yet: %d of %d heads have fetched it", v.ID, len(v.Holders), tx.Replicas())
 	}
-	if !v.Ready {
-		return nil, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "version %s cannot be booted yet: %d of %d heads have fetched it", v.ID, len(v.Holders), tx.Replicas())
-	}
-	return v, nil
+	return v, err
 }
 
 // markRolledBack marks versions of an osimage as rolled back, and removes the mark of one.

@@ -42,7 +42,7 @@ func judgeEarlierFailures(tx *inventory.Tx) {
 		if (exists && v.HasRun) || old.HasReturn() {
 			continue
 		}
-		tx.Put(withFailures(*old, func(f *inventory.Failure) {
+		tx.Put(withFailures(*old, func(f *inventory.Failure, _ inventory.ID) {
 			if !f.NoBoot {
 				f.Suspect = inventory.SuspectVersion
 			}
@@ -50,15 +50,15 @@ func judgeEarlierFailures(tx *inventory.Tx) {
 	}
 }
 
-// withFailures returns the next revision of a proof, in which a function has changed each failure.
-func withFailures(p inventory.Proof, change func(*inventory.Failure)) *inventory.Proof {
+// withFailures returns the next revision of a proof, in which a function has changed the failure of each node.
+func withFailures(p inventory.Proof, change func(*inventory.Failure, inventory.ID)) *inventory.Proof {
 	p.Revision++
 	p.Trials = slices.Clone(p.Trials)
 	for i := range p.Trials {
 		p.Trials[i].Canaries = slices.Clone(p.Trials[i].Canaries)
 		for j, c := range p.Trials[i].Canaries {
 			if c.Failure.Reason != "" {
-				change(&p.Trials[i].Canaries[j].Failure)
+				change(&p.Trials[i].Canaries[j].Failure, c.Node)
 			}
 		}
 	}

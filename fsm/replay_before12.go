@@ -26,7 +26,12 @@ func convertTo12(tx *inventory.Tx) {
 		inventory.SuspectSettings: inventory.ChangesSettings, "": inventory.ChangesUnknown,
 	}
 	for _, old := range slices.Collect(tx.Proofs()) {
-		tx.Put(withFailures(*old, func(f *inventory.Failure) { f.Change = changes[f.Suspect] }))
+		tx.Put(withFailures(*old, func(f *inventory.Failure, node inventory.ID) {
+			f.Change = changes[f.Suspect]
+			if n, exists := tx.NodeByID(node); exists { // format 9 records no group
+				f.Group = cmp.Or(f.Group, n.Group)
+			}
+		}))
 	}
 }
 
@@ -130,8 +135,8 @@ func promoteVersion11(tx *inventory.Tx, o inventory.OSImage, c inventory.Promote
 }
 
 func promoteAfterCanary11(tx *inventory.Tx, g *inventory.Group, v *inventory.ImageVersion) {
-	o, exists := tx.OSImageByID(g.OSImage)
-	if !exists || !o.Staged || v.Image != o.ID || !v.Ready || o.IsRolledBack(v.ID) {
+	o, _ := tx.OSImageByID(v.Image)
+	if !o.Staged || !tx.CanBoot(g, v) {
 		return
 	}
 	if present := before12(tx).Intended(o, g.ID); present == nil || present.Compare(v) < 0 {

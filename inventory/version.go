@@ -65,9 +65,7 @@ func (inv *Inventory) Pinned(p Pin, image ID) (*ImageVersion, error) {
 func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
 	if _, isPinned := PinOf(g, n); n != nil && !isPinned {
 		turn := inv.Attempt(n.ID)
-		v, exists := inv.Version(turn.System.Version)
-		o, _ := inv.OSImageByID(g.OSImage)
-		if turn.Holds && exists && v.Ready && v.Image == g.OSImage && !o.IsRolledBack(v.ID) {
+		if v, exists := inv.Version(turn.System.Version); turn.Holds && exists && inv.CanBoot(g, v) {
 			return v, nil
 		}
 	}
@@ -106,6 +104,14 @@ func (inv *Inventory) IntendedVersion(g *Group, n *Node) (*ImageVersion, error) 
 // HasReadyVersion reports whether enough heads hold some version of an osimage.
 func (inv *Inventory) HasReadyVersion(image ID) bool {
 	return slices.ContainsFunc(inv.SortedVersions(image), func(v *ImageVersion) bool { return v.Ready })
+}
+
+// VersionOf returns the version of an osimage that has an ID.
+func (inv *Inventory) VersionOf(o *OSImage, id string) (*ImageVersion, error) {
+	if v, exists := inv.Version(id); exists && v.Image == o.ID {
+		return v, nil
+	}
+	return nil, Errorf(KindNotFound, tVersion, id, "osimage '%[1]s' has no version '%.40[2]s': `luna osimage versions %[1]s` lists the versions", o.Name, id)
 }
 
 // ExpandVersion returns the ID of the only version that begins with the prefix. Without such a version, the result is the prefix.

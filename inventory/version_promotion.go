@@ -100,14 +100,17 @@ func (inv *Inventory) BootVersion(image ID) (*ImageVersion, bool) {
 	return inv.PromotedVersion(o.NewGroup())
 }
 
+// CanBoot reports whether a group without a pin may get a version: enough heads have it, and it is not rolled back.
+func (inv *Inventory) CanBoot(g *Group, v *ImageVersion) bool {
+	o, _ := inv.OSImageByID(v.Image) // its versions are deleted with it
+	return v.Image == g.OSImage && v.Ready && !o.IsRolledBack(v.ID)
+}
+
 // IsDraft reports whether a canary can promote a version for a group: it was built after all versions in the history of the group.
 func (inv *Inventory) IsDraft(v *ImageVersion, g *Group) bool {
-	o, exists := inv.OSImageByID(g.OSImage)
-	if !exists || v.Image != o.ID || !v.Ready || o.IsRolledBack(v.ID) {
-		return false
-	}
 	history := inv.Promotions(g)
-	return history.Last() != v.ID && !slices.ContainsFunc(history, func(p Promotion) bool { return p.Serial >= v.Serial })
+	isNewer := !slices.ContainsFunc(history, func(p Promotion) bool { return p.Serial >= v.Serial })
+	return isNewer && history.Last() != v.ID && inv.CanBoot(g, v)
 }
 
 // Draft returns the newest build of the osimage of a group, if it is a draft for the group.

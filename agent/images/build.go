@@ -193,14 +193,22 @@ func (p *builder) announce(c inventory.PublishVersion) {
 	if after == nil {
 		return
 	}
-	audience, warning := targets.OfBuild(after, c.Version.ID)
-	if c.Promote {
-		audience = "promoted without a canary: " + audience
+	v, exists := after.Version(c.Version.ID)
+	if !exists {
+		return
 	}
-	p.progress(api.JobEvent{Phase: "publish", Message: audience})
-	if warning != "" {
-		p.progress(api.JobEvent{Phase: "warning", Message: warning})
+	fetched := *v
+	fetched.Ready = true
+	tx := after.Fork()
+	defer tx.Abort()
+	tx.Put(&fetched)
+	message := targets.Moves(p.mesh.View(), &tx.Inventory, v.Image)
+	if o, _ := tx.OSImageByID(v.Image); tx.IsDraft(&fetched, o.NewGroup()) {
+		message = "the version is a draft, so " + message
+	} else if c.Promote {
+		message = "promoted without a canary: " + message
 	}
+	p.progress(api.JobEvent{Phase: "publish", Message: message})
 }
 
 // discard removes the new artifacts of an unpublished version, except artifacts from before the build. On a

@@ -33,11 +33,7 @@ func versionOf(inv *inventory.Inventory, o *inventory.OSImage, prefix string) (*
 	if err != nil {
 		return nil, err
 	}
-	v, ok := inv.Version(id)
-	if !ok || v.Image != o.ID {
-		return nil, inventory.Errorf(inventory.KindNotFound, "osimage", o.Name, "osimage '%[1]s' has no version '%.64[2]s': `luna osimage versions %[1]s` lists the versions", o.Name, prefix)
-	}
-	return v, nil
+	return inv.VersionOf(o, id)
 }
 
 // baseOf returns the version that nodes have had before the version to, as far as the heads know.

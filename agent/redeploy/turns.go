@@ -22,13 +22,10 @@ func turnsOf(m *mesh.Mesh, by inventory.Asker) *canary.Head {
 	}
 }
 
-// EndLapsedTurns records the failures of canaries whose commands have ended, until ctx ends. The leader runs it.
-func (s *Steps) EndLapsedTurns(ctx context.Context) error {
-	lapses := canary.Lapses{Head: turnsOf(s.mesh, s.mesh.ForPerson())}
+// EndHolds runs [canary.Head.EndHolds] on the leader, until ctx ends.
+func (s *Steps) EndHolds(ctx context.Context) error {
 	for mesh.Sleep(ctx, canary.RenewInterval) {
-		if err := lapses.Check(ctx, s.mesh.View(), s.mesh.Clocks.Now().UTC()); err != nil && ctx.Err() == nil {
-			s.mesh.Log.Info("the result of a canary is not recorded yet", "err", err)
-		}
+		_ = turnsOf(s.mesh, s.mesh.ForPerson()).EndHolds(ctx, s.mesh.View(), s.mesh.Clocks.Now()) // the next round tries again
 	}
 	return nil
 }

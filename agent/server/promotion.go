@@ -1,8 +1,7 @@
 package server
 
 import (
-	"cmp"
-	"fmt"
+	"context"
 	"strings"
 
 	"github.com/clustervision/luna/api"
@@ -13,64 +12,86 @@ import (
 )
 
 // promotionOf returns the promotion of a version for all groups. An empty version is the newest one.
-func promotionOf(inv *inventory.Inventory, name, version string) (c inventory.PromoteVersion, err error) {
-	o, exists := inv.OSImage(name)
-	if !exists {
-		return c, inventory.NotFound("osimage", name)
+func promotionOf(inv *inventory.Inventory, o *inventory.OSImage, version string) (inventory.Command, error) {
+	if version == "" {
+		newest, exists := inventory.NewestVersion(inv, o)
+		switch {
+		case !exists:
+			return nil, refuseFor(o, "osimage '%[1]s' has no version to promote: luna osimage build %[1]s", o.Name)
+		case newest != inv.SortedVersions(o.ID)[0] && !inv.Promotions(o.NewGroup()).Has(newest.ID): // an abandoned draft
+			return nil, refuseFor(o, "the newest build is rolled back. Name the version: luna osimage promote %s VERSION", o.Name)
+		case canary.NotPassedBy(inv, newest.ID) != "":
+			const text = "the newest version has failed on %s, or has no result there. To promote it anyway: luna osimage promote %s %s"
+			return nil, refuseFor(o, text, canary.NotPassedBy(inv, newest.ID), o.Name, newest.ID)
+		}
+		version = newest.ID
 	}
-	if err := needUpgrade(inv); err != nil {
-		return c, err
-	}
-	c.OSImage = name
-	if version != "" {
-		c.Version, err = inv.ExpandVersion(version)
-		return c, err
-	}
-	newest, exists := inventory.NewestVersion(inv, o)
-	if !exists {
-		return c, inventory.Errorf(inventory.KindRefused, "osimage", name, "osimage '%[1]s' has no version to promote: luna osimage build %[1]s", name)
-	}
-	if isAbandoned := newest != inv.SortedVersions(o.ID)[0] && !inv.Promotions(o.NewGroup()).Has(newest.ID); isAbandoned {
-		return c, inventory.Errorf(inventory.KindRefused, "osimage", name, "the newest build is rolled back. Name the version: luna osimage promote %s VERSION", name)
-	}
-	if failedOn := canary.FailedOn(inv, newest.ID); failedOn != "" {
-		return c, inventory.Errorf(inventory.KindRefused, "osimage", name, "the newest version has failed on %s. To promote it anyway: luna osimage promote %s %s", failedOn, name, newest.ID)
-	}
-	c.Version = newest.ID
-	return c, nil
+	return inventory.PromoteVersion{OSImage: o.Name, Version: version}, nil
 }
 
-// rollbackOf returns the rollback of an osimage to a version. A version that is rolled back itself needs a promotion.
-func rollbackOf(inv *inventory.Inventory, o *inventory.OSImage, to string) (inventory.Command, error) {
-	id, err := inv.ExpandVersion(to)
-	if err := cmp.Or(needUpgrade(inv), err); err != nil {
+func refuseFor(o *inventory.OSImage, format string, args ...any) error {
+	return inventory.Errorf(inventory.KindRefused, "osimage", o.Name, format, args...)
+}
+
+// rollbackOf returns the rollback of an osimage to a version, or by one step. A version that is rolled back itself needs a promotion.
+func rollbackOf(inv *inventory.Inventory, o *inventory.OSImage, version string) (inventory.Command, error) {
+	if o.IsRolledBack(version) {
+		return promotionOf(inv, o, version)
+	}
+	return canary.RollbackOf(inv, o, version)
+}
+
+// changeVersion writes the promotion or the rollback that commandOf returns, and describes its effect.
+func (s *Server) changeVersion(ctx context.Context, image, version string, commandOf func(*inventory.Inventory, *inventory.OSImage, string) (inventory.Command, error)) (*api.Written, error) {
+	before := s.Mesh.View()
+	o, exists := before.OSImage(image)
+	if !exists {
+		return nil, inventory.NotFound("osimage", image)
+	}
+	if before.Format() < inventory.FormatGroupVersions { // the heads of the previous release would not follow
+		return nil, refuseFor(o, "promotions and rollbacks wait until all heads run this release: finish the upgrade, or pin a version")
+	}
+	id, err := before.ExpandVersion(version)
+	if err != nil {
 		return nil, err
 	}
-	if o.IsRolledBack(id) {
-		return promotionOf(inv, o.Name, id)
+	c, err := commandOf(before, o, id)
+	if err != nil {
+		return nil, err
 	}
-	return canary.RollbackOf(inv, o, id)
-}
-
-// needUpgrade refuses to change the version of a group while the heads of the previous release would not follow.
-func needUpgrade(inv *inventory.Inventory) error {
-	if inv.Format() >= inventory.FormatGroupVersions {
-		return nil
+	_, _, after, _ := s.Mesh.Preview(caller(ctx).Asker(), c)
+	w, err := s.write(ctx, c)
+	if err != nil || after == nil || (w.Entry == 0 && len(w.Changes) == 0) {
+		return w, err
 	}
-	return inventory.Errorf(inventory.KindRefused, "osimage", "", "promotions and rollbacks wait until all heads run this release: finish the upgrade, or pin a version")
-}
-
-// describePromotion adds who gets the version.
-func describePromotion(w *api.Written, inv *inventory.Inventory, c inventory.PromoteVersion) {
-	v, exists := inv.Version(c.Version)
-	if !exists {
-		return
-	}
-	text := fmt.Sprintf("version %s is promoted: %s", canary.Describe(v), targets.Audience(inv, v))
+	text := describeVersions(before, after, o.ID, c)
 	if w.Entry == 0 {
 		text = "after this change, " + text
 	}
 	w.Notice = strings.TrimSpace(text + "\n" + w.Notice)
+	return w, nil
+}
+
+// describeVersions says what groups get after a promotion or a rollback, and which nodes still run the rolled-back versions.
+func describeVersions(before, after *inventory.Inventory, image inventory.ID, c inventory.Command) string {
+	text := targets.Moves(before, after, image)
+	if p, isPromotion := c.(inventory.PromoteVersion); isPromotion {
+		v, _ := after.Version(p.Version)
+		return "version " + canary.Describe(v) + " is promoted: " + text
+	}
+	text += ". The image directory does not change"
+	uses := usesOf(after, image)
+	for _, id := range c.(inventory.RollBack).Versions {
+		text += "\nversion " + id + " is rolled back"
+		if nodes := hostlist.Compress(uses[id].Outdated); nodes != "" {
+			text += ", and stays on these nodes until their next installation: " + nodes
+		}
+	}
+	o, _ := after.OSImageByID(image)
+	if draft, exists := after.Draft(o.NewGroup()); exists {
+		text += "\nversion " + canary.Describe(draft) + " stays a draft, which the redeployment of a whole group tries unless you add --promoted"
+	}
+	return text
 }
 
 // setState sets the state of a version, and the groups for which it is promoted now.

@@ -29,12 +29,9 @@ func addReceipts(inv *inventory.Inventory, nodes []*inventory.Node, setups files
 
 // failedSettings returns the warnings about failed settings that a sync may spread.
 func failedSettings(inv *inventory.Inventory, nodes []*inventory.Node) (texts []string) {
-	view := canary.NewView(inv, time.Now(), nil)
-	for _, n := range nodes {
-		for _, w := range view.WarningsOf(n) {
-			if w.OfSettings && !slices.Contains(texts, w.Text) {
-				texts = append(texts, w.Text)
-			}
+	for _, w := range canary.NewView(inv, time.Now(), nil).WarningsOf(nodes...) {
+		if w.OfSettings {
+			texts = append(texts, w.Text)
 		}
 	}
 	return texts

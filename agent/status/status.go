@@ -207,7 +207,7 @@ func imagesOf(inv *inventory.Inventory) []api.ImageStatus {
 			return n.InMaintenance()
 		})
 		hostlist.Sort(s.Outdated)
-		if v, ok := inv.Draft(o.NewGroup()); ok && canary.FailedOn(inv, v.ID) == "" {
+		if v, ok := inv.Draft(o.NewGroup()); ok && canary.NotPassedBy(inv, v.ID) == "" {
 			s.Draft = v.ID
 			s.DraftText = canary.Describe(v)
 			s.DraftGroup = unpinnedGroup(inv, o.ID)

@@ -22,7 +22,9 @@ func ofNotBuilt(inv *inventory.Inventory, o *inventory.OSImage) []fault {
 // ofLag returns a group that has not yet had a canary for the version that other groups boot.
 func ofLag(inv *inventory.Inventory, g *inventory.Group) []fault {
 	latest, exists := inv.BootVersion(g.OSImage)
-	if !exists || g.Version != nil || !inv.IsDraft(latest, g) || canary.HasFailed(inv.Proof(latest.ID), g.ID) || inv.CountNodes(g.ID) == 0 {
+	needsVersion := g.Version == nil && inv.CountNodes(g.ID) > 0
+	awaitsCanary := exists && inv.IsDraft(latest, g) && !canary.HasFailed(inv.Proof(latest.ID), g.ID)
+	if !needsVersion || !awaitsCanary {
 		return nil
 	}
 	return plain(advice, fmt.Sprintf("version %[1]s is promoted for other groups, but not yet for group '%[2]s': luna node redeploy %%%[2]s --version %[1]s", latest.ID, g.Name))

@@ -5,9 +5,9 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"slices"
 	"time"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
@@ -19,14 +19,8 @@ const waitInterval = 2 * time.Second
 
 // ask completes a request, and sends it to the heads.
 func (r *rollout) ask(ctx context.Context, request canary.TurnRequest) (canary.Turns, error) {
-	request.Rollout = r.id
-	request.Canaries = r.Canaries
-	request.Batch = r.Batch
-	request.Kexec = r.Kexec
-	request.Check = r.checkDigest()
-	request.Tests = r.tests()
-	request.Drafts = r.drafts
-	request.Keys = r.cluster.Keys()
+	request.Rollout, request.Canaries, request.Batch, request.Kexec = r.id, r.Canaries, r.Batch, r.Kexec
+	request.Check, request.Tests, request.Keys, request.Drafts = r.checkDigest(), r.tests(), r.cluster.Keys(), r.drafts
 	return patiently(ctx, r.noHead, func() (canary.Turns, error) {
 		request.Patient = r.isPatient
 		return r.cluster.Turns(ctx, request)
@@ -48,11 +42,6 @@ func (o Options) tests() []string {
 		return []string{canary.TestLogin, canary.TestScheduler}
 	}
 	return []string{canary.TestLogin}
-}
-
-// hasTest reports whether the rollout can make a test that the heads have recorded.
-func (o Options) hasTest(test string) bool {
-	return test == o.checkDigest() || slices.Contains(o.tests(), test)
 }
 
 func (r *rollout) wishes(ctx context.Context, open []*node) []canary.TurnWish {
@@ -97,8 +86,8 @@ func (r *rollout) overcome(ctx context.Context, obstacles []canary.TurnObstacle)
 	}
 	var busy []string
 	for _, o := range obstacles {
-		if o.Wait && !slices.Contains(busy, o.Node) {
-			busy = append(busy, o.Node)
+		if o.Wait {
+			busy = lists.AppendNew(busy, o.Node)
 		}
 	}
 	if busy == nil && len(obstacles) > 0 {
@@ -111,7 +100,7 @@ func (r *rollout) overcome(ctx context.Context, obstacles []canary.TurnObstacle)
 // without a repair by hand.
 func (r *rollout) retry(obstacles []canary.TurnObstacle) (found bool) {
 	for _, o := range obstacles {
-		if n := r.byName[o.Node]; n != nil && o.Retry && !o.ByCheck && n.tryAgain() {
+		if n := r.byName[o.Node]; n != nil && o.Retry && o.Test == "" && n.tryAgain() {
 			found = true
 		}
 	}
@@ -158,7 +147,7 @@ func (r *rollout) await(ctx context.Context, busy []string) error {
 // plan is the step of a dry run.
 func (r *rollout) plan(ctx context.Context, open []*node) (stopped string, _ error) {
 	r.markBusy(ctx, open)
-	open = only(open, func(n *node) bool { return n.State == Pending })
+	open = lists.Filter(open, func(n *node) bool { return n.State == Pending })
 	if stopped := r.review(nil); stopped != "" || open == nil {
 		return stopped, nil
 	}

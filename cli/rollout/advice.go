@@ -62,13 +62,13 @@ func (r *rollout) rollback(blamed []*node) (commands []string) {
 		}
 		isBad[n.To] = isBad[n.To] || isLeft || n.rollback != ""
 	}
-	touched := only(r.nodes, func(n *node) bool {
+	touched := lists.Filter(r.nodes, func(n *node) bool {
 		return isBad[n.To] && slices.Contains([]string{Failed, Redeployed, Current}, n.State)
 	})
 	if touched == nil {
 		return commands
 	}
-	if stateful := only(touched, func(n *node) bool { return n.isInstalled }); stateful != nil {
+	if stateful := lists.Filter(touched, func(n *node) bool { return n.isInstalled }); stateful != nil {
 		commands = append(commands, "luna node reinstall "+hostlistOf(stateful))
 	}
 	again := "luna node redeploy " + hostlistOf(touched)
@@ -84,7 +84,7 @@ func (r *rollout) explain(o canary.TurnObstacle) string {
 	switch {
 	case o.Failure != "":
 		text = fmt.Sprintf("the canary %s has failed with version %s and its settings (%s). ", o.Node, o.Version, o.Failure)
-	case o.ByCheck:
+	case o.Test != "":
 		text = fmt.Sprintf("the canary %s had not passed its test with version %s when its command ended. ", o.Node, o.Version)
 	default:
 		text = fmt.Sprintf("the canary %s has no result for version %s, because its command has ended. ", o.Node, o.Version)
@@ -96,7 +96,7 @@ func (r *rollout) explain(o canary.TurnObstacle) string {
 	switch {
 	case o.Retry && o.Test == canary.TestScheduler:
 		text += "Correct the cause and run `" + again + "`, or revert the change. Then reboot the node through Slurm. "
-	case o.Retry && o.ByCheck:
+	case o.Retry && o.Test != "":
 		text += "Run `" + again + " --force` with the same --check, or revert the change. "
 	case o.Retry:
 		text += "Run `" + again + " --force` to try again, or revert the change. "
@@ -104,18 +104,13 @@ func (r *rollout) explain(o canary.TurnObstacle) string {
 	return text + "With --overrule, another node becomes the canary"
 }
 
-// otherTest describes a failed test that the rollout cannot make.
-func otherTest(test string) string {
-	if test == canary.TestScheduler {
-		return "Slurm has not accepted the node"
+// otherTest returns the failure of a node in a test that the rollout cannot make, or nil.
+func (o Options) otherTest(s *canary.Standing) *failure {
+	switch {
+	case s.Check == "", s.Check == o.checkDigest(), slices.Contains(o.tests(), s.Check):
+		return nil
+	case s.Check == canary.TestScheduler:
+		return &failure{reason: "Slurm has not accepted the node (" + s.Failure + "): reboot it through Slurm, or add --overrule"}
 	}
-	return "another --check has failed"
-}
-
-// sameTest says how to repeat such a test.
-func sameTest(test string) string {
-	if test == canary.TestScheduler {
-		return "reboot it through Slurm"
-	}
-	return "repeat that check"
+	return &failure{reason: "another --check has failed (" + s.Failure + "): repeat that check, or add --overrule"}
 }

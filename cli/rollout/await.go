@@ -15,6 +15,8 @@ const (
 	// locks out an address whose logins fail more often than every five seconds.
 	probeInterval = 3 * time.Second
 	loginInterval = 10 * time.Second
+	// troubleTime is how long a boot may show a problem, because the installer repeats a failed step.
+	troubleTime = 30 * time.Second
 	// quietTime is how long an installed canary may lack something before the progress says so.
 	quietTime = 10 * time.Second
 )
@@ -66,7 +68,7 @@ func (t *turn) await(ctx context.Context, before time.Time) error {
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case f.kind == final, trouble >= canary.TroubleTime:
+		case f.kind == final, trouble >= troubleTime:
 			return f
 		case isLate:
 			return &failure{kind: f.kind, test: f.test, reason: fmt.Sprintf("not back within %v: %s", t.Timeout, f.reason)}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/inventory"
@@ -35,14 +36,6 @@ type observation struct {
 	at time.Duration
 }
 
-// event is a note about a node, an interim result for the heads, or the end of its turn.
-type event struct {
-	node   *node
-	note   string
-	result *canary.TurnResult
-	ended  *turn
-}
-
 // batch has the turns that run at the same time.
 type batch struct {
 	*rollout
@@ -64,13 +57,13 @@ func (r *rollout) run(ctx context.Context, nodes []*node) error {
 	defer cancel()
 	b := &batch{rollout: r, title: titleOf(nodes[0]), open: map[*node]chan observation{}, polled: time.Now(), renewed: time.Now(), held: time.Now()}
 	r.progress(b.title + ": " + hostlistOf(nodes))
-	events := make(chan event)
+	events := make(chan func()) // what the turns do to the batch
 	for _, n := range nodes {
 		b.open[n] = make(chan observation, 1)
-		t := r.newTurn(n, b.open[n], events)
+		t := b.newTurn(n, events)
 		go func() {
 			t.run(ctx)
-			events <- event{node: n, ended: t}
+			events <- func() { b.end(n, t) }
 		}()
 	}
 	ticker := time.NewTicker(pollInterval)
@@ -78,8 +71,8 @@ func (r *rollout) run(ctx context.Context, nodes []*node) error {
 	var failure error
 	for len(b.open) > 0 {
 		select {
-		case e := <-events:
-			b.handle(e)
+		case event := <-events:
+			event()
 		case <-ticker.C:
 			if failure == nil {
 				failure = b.poll(ctx)
@@ -108,21 +101,12 @@ func titleOf(first *node) string {
 	return fmt.Sprint("batch ", first.Batch)
 }
 
-func (b *batch) handle(e event) {
-	n := e.node
-	if e.result != nil {
-		b.results = append(b.results, *e.result)
-		return
-	}
-	if e.ended == nil {
-		b.progress(n.Node + ": " + e.note)
-		return
-	}
+// end takes the result of a turn.
+func (b *batch) end(n *node, t *turn) {
 	delete(b.open, n)
-	n.Result = e.ended.Result
-	n.mustRestart = e.ended.mustRestart
-	if e.ended.record.Outcome != "" {
-		b.results = append(b.results, e.ended.record)
+	n.Result, n.mustRestart = t.Result, t.mustRestart
+	if t.record.Outcome != "" {
+		b.results = append(b.results, t.record)
 	}
 	switch {
 	case n.State == Failed, n.State == Missed, n.State == Busy:
@@ -172,7 +156,7 @@ func (b *batch) renew(open []*node) {
 	if renewsAll {
 		b.held = time.Now()
 	}
-	for _, n := range only(open, func(n *node) bool { return n.Canary || renewsAll }) {
+	for _, n := range lists.Filter(open, func(n *node) bool { return n.Canary || renewsAll }) {
 		b.results = append(b.results, canary.TurnResult{Node: n.Node, Outcome: canary.OutcomeRunning})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/rollout/canary"
 )
@@ -46,7 +47,7 @@ func (t *turn) mayUseBMC(ctx context.Context) error {
 		}
 		return ctx.Err()
 	}
-	note, err := lookForJobs(ctx, t.cluster, t.node, t.Canary)
+	note, err := lookForJobs(ctx, t.cluster, t.node)
 	if note != "" && t.node.BMC {
 		t.Notes = append(t.Notes, note)
 	}
@@ -54,7 +55,7 @@ func (t *turn) mayUseBMC(ctx context.Context) error {
 }
 
 // lookForJobs returns a [filesync.BusyError] if a node may run jobs. The note says why a system may restart although it cannot be asked.
-func lookForJobs(ctx context.Context, c Cluster, d api.Deployment, isCanary bool) (note string, _ error) {
+func lookForJobs(ctx context.Context, c Cluster, d api.Deployment) (note string, _ error) {
 	const unasked = "not checked for jobs, because "
 	reach := c.Reach(ctx, d)
 	noLogin := errNoSSH
@@ -73,7 +74,7 @@ func lookForJobs(ctx context.Context, c Cluster, d api.Deployment, isCanary bool
 		return unasked + "the node has never had SSH", nil
 	}
 	// The canary of a change has to get the correction. But a refused login may also mean that the administrator has the wrong keys.
-	hasFailedAsCanary := d.Standing.Damaged || (isCanary && d.Standing.State.IsOpen())
+	hasFailedAsCanary := d.Standing.Damaged || d.Standing.Canary
 	if hasFailedAsCanary && (reach != filesync.Answers || newPeers(c).showRightKeys(ctx, d, true)) {
 		return unasked + "the failed canary allows no login", nil
 	}
@@ -83,30 +84,28 @@ func lookForJobs(ctx context.Context, c Cluster, d api.Deployment, isCanary bool
 // hadSSH reports whether a rollout has seen the SSH server of a node, or whether other nodes with its version have one.
 func hadSSH(ctx context.Context, c Cluster, d api.Deployment) bool {
 	s := d.Standing
-	alike := slices.DeleteFunc(slices.Clone(s.Peers), func(p canary.GroupPeer) bool { return p.Version != d.State.Version })
+	alike := lists.Filter(s.Peers, func(p canary.GroupPeer) bool { return p.Version == d.State.Version })
 	return s.Health.SSH || s.Keys != "" || newPeers(c).answer(ctx, alike)
 }
 
-// findBusy looks for jobs on nodes that wait for their turns. The result has an error for each busy node.
-func (r *rollout) findBusy(ctx context.Context, nodes []*node) []error {
+// markBusy looks for jobs on nodes that wait for their turns, and reports whether all of them are busy. A node behind an idle one is
+// marked only in a dry run, because its jobs may end before its turn.
+func (r *rollout) markBusy(ctx context.Context, nodes []*node) (all bool) {
 	found := make([]error, len(nodes))
-	var all sync.WaitGroup
+	var searches sync.WaitGroup
 	for i, n := range nodes {
 		if n.action == restart && r.sparesJobs() {
-			all.Go(func() { _, found[i] = lookForJobs(ctx, r.cluster, n.api, true) })
+			searches.Go(func() { _, found[i] = lookForJobs(ctx, r.cluster, n.api) })
 		}
 	}
-	all.Wait()
-	return found
-}
-
-// markBusy shows the busy nodes in a dry run.
-func (r *rollout) markBusy(ctx context.Context, open []*node) {
-	for i, err := range r.findBusy(ctx, open) {
-		if err != nil {
-			open[i].setBusy(err)
+	searches.Wait()
+	all = ctx.Err() == nil
+	for i, err := range found {
+		if all = all && err != nil; all || (r.DryRun && err != nil) {
+			nodes[i].setBusy(err)
 		}
 	}
+	return all
 }
 
 // handOver passes the place of busy canaries on to the next node that is not busy. Otherwise each node of a full cluster would need a
@@ -115,13 +114,10 @@ func (r *rollout) handOver(ctx context.Context, round, open []*node) {
 	if slices.ContainsFunc(round, func(n *node) bool { return !n.Canary || n.State != Busy }) {
 		return
 	}
-	next := only(open[slices.Index(open, round[0]):], func(n *node) bool { return n.State == Pending })
+	next := lists.Filter(open[slices.Index(open, round[0]):], func(n *node) bool { return n.State == Pending })
 	for some := range slices.Chunk(next, DefaultBatch) {
-		for i, err := range r.findBusy(ctx, some) {
-			if err == nil || ctx.Err() != nil {
-				return
-			}
-			some[i].setBusy(err)
+		if !r.markBusy(ctx, some) {
+			return
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/node/maintenance"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
@@ -48,7 +49,7 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 		}
 	}
 	slices.SortStableFunc(open, func(a, b *node) int { return cmp.Compare(a.rank(), b.rank()) })
-	if first := only(tested, func(n *node) bool { return !n.isUnwell }); first != nil || open != nil {
+	if first := lists.Filter(tested, func(n *node) bool { return !n.isUnwell }); first != nil || open != nil {
 		tested = first
 	}
 	return open, tested

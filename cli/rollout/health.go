@@ -12,50 +12,46 @@ import (
 	"github.com/clustervision/luna/rollout/canary"
 )
 
-// testCheck is the name of the test with the command in --check. The heads know this test by a digest.
-const testCheck = "check"
-
-// examination is the result of the tests of an installed node.
-type examination struct {
-	hasSSH, hasLogin bool
-	survey           filesync.Survey
-	lack             *failure // nil: the node is healthy
+// lacks returns why the installed node of a turn has not returned yet, or nil.
+func (t *turn) lacks(ctx context.Context) *failure {
+	if lack := t.examine(ctx); ctx.Err() == nil || t.failedTest() == "" { // an interruption fails a test that the node has passed
+		t.lack = lack
+	}
+	return t.lack
 }
 
 // examine tests an installed node, in this order: its reports, its SSH server, the login, its interfaces, --check and the workload manager.
-func (o Options) examine(ctx context.Context, c Cluster, d api.Deployment, health state.Health) (e examination) {
-	reach := c.Reach(ctx, d)
-	e.hasSSH = reach == filesync.Answers
-	health.Login = health.Login || (reach != filesync.Silent && hasAdmitted(c, d))
-	health.SSH = health.SSH || health.Login || o.Check != ""
-	if reason, isFinal := health.Lack(d.State, e.hasSSH); reason != "" {
-		e.lack = &failure{kind: kindOf(isFinal), reason: reason}
-		return e
+func (t *turn) examine(ctx context.Context) *failure {
+	reach := t.cluster.Reach(ctx, t.node)
+	t.record.SSH, t.record.Login, t.survey = reach == filesync.Answers, false, filesync.Survey{}
+	health := t.health
+	health.Login = health.Login || (reach != filesync.Silent && hasAdmitted(t.cluster, t.node))
+	health.SSH = health.SSH || health.Login || t.Check != ""
+	if reason, isFinal := health.Lack(t.node.State, t.record.SSH); reason != "" {
+		return &failure{kind: kindOf(isFinal), reason: reason}
 	}
-	if e.hasSSH {
+	if t.record.SSH {
 		var err error
-		e.survey, err = c.LogIn(ctx, d)
-		e.hasLogin = err == nil
+		t.survey, err = t.cluster.LogIn(ctx, t.node)
+		t.record.Login = err == nil
 		if err != nil && health.Login {
-			e.lack = &failure{kind: unhealthy, test: canary.TestLogin, reason: "installed, but root can no longer log in: " + err.Error()}
-			return e
+			return &failure{kind: unhealthy, test: canary.TestLogin, reason: "installed, but root can no longer log in: " + err.Error()}
 		}
 	}
-	if e.lack = lackOfInterface(e.survey, health); e.lack != nil {
-		return e
+	if lack := lackOfInterface(t.survey, health); lack != nil {
+		return lack
 	}
-	if err := o.check(ctx, c, d); err != nil {
-		e.lack = &failure{kind: unhealthy, test: testCheck, reason: "the check has failed: " + err.Error()}
-		return e
+	if err := t.check(ctx, t.cluster, t.node); err != nil {
+		return &failure{kind: unhealthy, test: t.checkDigest(), reason: "the check has failed: " + err.Error()}
 	}
-	if o.Accepted == nil {
-		return e
+	if t.Accepted == nil {
+		return nil
 	}
-	if err := o.Accepted(ctx, d.State.Name); err != nil {
+	if err := t.Accepted(ctx, t.Node); err != nil {
 		_, isFinal := errors.AsType[Rejection](err)
-		e.lack = &failure{kind: kindOf(isFinal), test: canary.TestScheduler, reason: err.Error()}
+		return &failure{kind: kindOf(isFinal), test: canary.TestScheduler, reason: err.Error()}
 	}
-	return e
+	return nil
 }
 
 // lackOfInterface fails a node that has lost an interface. No failure is final, because some drivers load late.
@@ -88,17 +84,4 @@ func (o Options) check(ctx context.Context, c Cluster, d api.Deployment) error {
 		defer cancel()
 	}
 	return c.Check(ctx, d, o.Check)
-}
-
-// lacks returns why the installed node of a turn has not returned yet, or nil.
-func (t *turn) lacks(ctx context.Context) *failure {
-	e := t.examine(ctx, t.cluster, t.node, t.health)
-	if ctx.Err() != nil && t.lack != nil && t.lack.test != "" {
-		return t.lack // the interruption has failed an earlier test
-	}
-	t.record.SSH = e.hasSSH
-	t.record.Login = e.hasLogin
-	t.lack = e.lack
-	t.survey = e.survey
-	return e.lack
 }

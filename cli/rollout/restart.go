@@ -85,7 +85,7 @@ func (t *turn) afterKexec(ctx context.Context, failed error) error {
 	}
 	t.record.NoKexec = failed.Error()
 	if t.Canary { // the command may be killed during the second boot
-		request := canary.TurnRequest{Rollout: t.rollout, Check: t.checkDigest(), Drafts: t.drafts, Results: []canary.TurnResult{t.result(canary.OutcomeRunning)}}
+		request := canary.TurnRequest{Rollout: t.rollout, Results: []canary.TurnResult{t.result(canary.OutcomeRunning)}}
 		if _, err := patiently(ctx, func(string) {}, func() (canary.Turns, error) { return t.cluster.Turns(ctx, request) }); err != nil {
 			return failed
 		}
@@ -108,7 +108,7 @@ func (t *turn) secondBoot(ctx context.Context, failed error) error {
 	}
 	// A node that answers may run jobs again. Only a failed check asks for a reset of its devices.
 	answers := now.State.Up || t.record.SSH
-	needsReset := failureOf(failed).test == testCheck && t.record.Kexec
+	needsReset := canary.IsCommand(failureOf(failed).test) && t.record.Kexec
 	if answers && !needsReset {
 		return failed
 	}

@@ -196,32 +196,22 @@ func (r *rollout) begin(ctx context.Context, selection string) error {
 	return err
 }
 
-// warnOfErasures prints what the next boots of the nodes erase.
-func (r *rollout) warnOfErasures(all []api.Deployment) {
+// warn prints what the next boots of the nodes erase, and what the heads know about their failed versions and settings.
+func (r *rollout) warn(all []api.Deployment) {
 	byData := map[string][]string{}
+	var failed []string
 	for _, d := range all {
 		byData[d.Erases] = append(byData[d.Erases], d.State.Name)
+		if !r.Overrule {
+			failed = lists.AppendNew(failed, d.Standing.Warnings...)
+		}
 	}
 	delete(byData, "")
 	for _, data := range slices.Sorted(maps.Keys(byData)) {
 		r.progress("warning: the next boot of " + hostlist.Compress(byData[data]) + " erases " + data)
 	}
-}
-
-// warn prints what the heads know about the disks, and about failed versions and settings of the nodes.
-func (r *rollout) warn(all []api.Deployment) {
-	r.warnOfErasures(all)
-	if r.Overrule {
-		return
-	}
-	var told []string
-	for _, d := range all {
-		for _, text := range d.Standing.Warnings {
-			if !slices.Contains(told, text) {
-				told = append(told, text)
-				r.progress("warning: " + text)
-			}
-		}
+	for _, text := range failed {
+		r.progress("warning: " + text)
 	}
 }
 
@@ -256,18 +246,12 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 	if batch != nil {
 		err = r.run(ctx, batch)
 		r.handOver(ctx, batch, open)
-		r.resize(batch)
+		if !slices.ContainsFunc(batch, func(n *node) bool { return n.State == Failed }) {
+			r.Batch = r.grow(r.Batch, len(lists.Filter(batch, func(n *node) bool { return n.State == Redeployed && !n.Canary })))
+		}
 	}
-	r.readFailures(ctx, only(batch, func(n *node) bool { return n.State == Failed && n.action != test }))
+	r.readFailures(ctx, lists.Filter(batch, func(n *node) bool { return n.State == Failed && n.action != test }))
 	return r.review(batch), err
-}
-
-// resize sets the size of the next batch after a round.
-func (r *rollout) resize(round []*node) {
-	hasFailure := slices.ContainsFunc(round, func(n *node) bool { return n.State == Failed })
-	if !hasFailure {
-		r.Batch = r.grow(r.Batch, len(only(round, func(n *node) bool { return n.State == Redeployed && !n.Canary })))
-	}
 }
 
 // grow returns the size of the batch after one without a failure. A full batch doubles it. Busy and skipped nodes add nothing, so a
@@ -285,7 +269,7 @@ func (r *rollout) showProgress(ctx context.Context) {
 		return
 	}
 	r.shownAt = time.Now()
-	versions := lists.Map(only(r.nodes, func(n *node) bool { return n.To != "" && n.State != Skipped }), func(n *node) string { return n.To })
+	versions := lists.Map(lists.Filter(r.nodes, func(n *node) bool { return n.To != "" && n.State != Skipped }), func(n *node) string { return n.To })
 	r.shown = api.RolloutProgress{
 		Nodes: names(r.nodes), Versions: slices.Compact(slices.Sorted(slices.Values(versions))), Since: cmp.Or(r.shown.Since, r.shownAt),
 		Done: len(r.nodes) - len(r.in(Pending)), Failed: len(r.in(Failed)),
@@ -326,17 +310,7 @@ func (r *rollout) noHead(line string) {
 
 // in returns the nodes with a state.
 func (r *rollout) in(state string) []*node {
-	return only(r.nodes, func(n *node) bool { return n.State == state })
-}
-
-// only returns the nodes that fulfill a condition, or nil.
-func only(nodes []*node, condition func(*node) bool) (some []*node) {
-	for _, n := range nodes {
-		if condition(n) {
-			some = append(some, n)
-		}
-	}
-	return some
+	return lists.Filter(r.nodes, func(n *node) bool { return n.State == state })
 }
 
 func names(nodes []*node) []string {
@@ -353,8 +327,8 @@ func (r *rollout) review(batch []*node) string {
 	if tested := r.failedTests(); tested != nil {
 		return haveFailed(tested, "the current node", "the current nodes")
 	}
-	failed := only(r.in(Failed), func(n *node) bool { return n.action != test })
-	if canaries := only(failed, func(n *node) bool { return n.Canary && !n.afterwards.Excused }); canaries != nil {
+	failed := lists.Filter(r.in(Failed), func(n *node) bool { return n.action != test })
+	if canaries := lists.Filter(failed, func(n *node) bool { return n.Canary && !n.afterwards.Excused }); canaries != nil {
 		return haveFailed(canaries, "the canary", "the canaries")
 	}
 	if len(failed) > r.MaxFailures {
@@ -363,8 +337,8 @@ func (r *rollout) review(batch []*node) string {
 	if slices.ContainsFunc(failed, func(n *node) bool { return n.afterwards.Damaged }) {
 		return hostlistOf(failed) + " failed, so the change itself counts as failed"
 	}
-	r.missed = append(r.missed, only(batch, func(n *node) bool { return n.Canary && n.State == Missed })...)
-	if only(batch, func(n *node) bool { return n.State == Redeployed }) != nil {
+	r.missed = append(r.missed, lists.Filter(batch, func(n *node) bool { return n.Canary && n.State == Missed })...)
+	if lists.Filter(batch, func(n *node) bool { return n.State == Redeployed }) != nil {
 		r.missed = nil
 	}
 	if len(r.missed) >= maxMissed {
@@ -376,7 +350,7 @@ func (r *rollout) review(batch []*node) string {
 // failedTests returns the current nodes that have failed their test, if the rollout ends with that. The other nodes go on, unless the
 // change or the test itself may be at fault.
 func (r *rollout) failedTests() []*node {
-	failed := only(r.in(Failed), func(n *node) bool { return n.action == test })
+	failed := lists.Filter(r.in(Failed), func(n *node) bool { return n.action == test })
 	hasAnyPassed := r.in(Current) != nil || r.in(Redeployed) != nil
 	isDoubt := func(n *node) bool { return n.api.Standing.Damaged || (!n.isUnwell && !hasAnyPassed) }
 	if r.in(Pending) != nil && !slices.ContainsFunc(failed, isDoubt) {

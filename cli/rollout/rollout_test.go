@@ -69,7 +69,7 @@ func (m *machine) state() state.NodeState {
 		switch {
 		case m.fault == "kernel" && age > 5*time.Minute:
 			s.State, s.Reason = state.Stalled, "no report for 5 min"
-		case m.fault == "script" || m.fault == "network" && age < canary.TroubleTime/2:
+		case m.fault == "script" || m.fault == "network" && age < troubleTime/2:
 			s.State, s.Stage, s.Reason = state.Failed, "install.postscript", "exit status 6"
 		case m.fault == "kernel" || age < installTime:
 		case m.fault == "init" || m.noPings || age < installTime+startTime:

@@ -74,13 +74,13 @@ type turn struct {
 	mustRestart bool              // in a further turn
 }
 
-func (r *rollout) newTurn(n *node, seen <-chan observation, events chan<- event) *turn {
+func (b *batch) newTurn(n *node, events chan<- func()) *turn {
 	t := &turn{
-		Options: r.Options, Result: n.Result, rollout: r.id, drafts: r.drafts, cluster: r.cluster, seen: seen,
+		Options: b.Options, Result: n.Result, rollout: b.id, drafts: b.drafts, cluster: b.cluster, seen: b.open[n],
 		node: n.api, action: n.action, granted: n.turn, health: n.turn.Health, before: n.access, record: canary.TurnResult{Node: n.Node},
 	}
-	t.tell = func(note string) { events <- event{node: n, note: note} }
-	t.report = func(result canary.TurnResult) { events <- event{node: n, result: &result} }
+	t.tell = func(note string) { events <- func() { b.progress(n.Node + ": " + note) } }
+	t.report = func(result canary.TurnResult) { events <- func() { b.results = append(b.results, result) } }
 	if n.action != test {
 		t.health.Login = t.health.Login || n.access.hasLogin
 	}
@@ -121,11 +121,7 @@ func (t *turn) failedTest() string {
 // result returns the record for the heads with an outcome, and with the test that the node has not passed.
 func (t *turn) result(outcome string) canary.TurnResult {
 	r := t.record
-	r.Outcome = outcome
-	r.ByCheck = t.failedTest() == testCheck
-	if !r.ByCheck {
-		r.Test = t.failedTest()
-	}
+	r.Outcome, r.Test = outcome, t.failedTest()
 	return r
 }
 
@@ -229,7 +225,6 @@ func (t *turn) fail(ctx context.Context, err error, first state.NodeState) {
 func (t *turn) setFailed(reason string) {
 	t.State = Failed
 	t.Reason = reason
-	t.record.Test = ""
 	t.record = t.result(canary.OutcomeFailed)
 	t.record.Reason = reason
 }
@@ -239,10 +234,7 @@ func (t *turn) setFailed(reason string) {
 func (t *turn) test(ctx context.Context) {
 	standing := t.node.Standing
 	target := t.node.State.Target
-	lack := t.lacks(ctx)
-	if lack == nil && standing.Check != "" && !t.hasTest(standing.Check) {
-		lack = &failure{reason: otherTest(standing.Check) + " (" + standing.Failure + "): " + sameTest(standing.Check) + ", or add --overrule"}
-	}
+	lack := cmp.Or(t.lacks(ctx), t.otherTest(standing))
 	mayBeStarting := standing.Failure == "" && !mayRetry(t.node)
 	if lack != nil && lack.kind != final && mayBeStarting && ctx.Err() == nil {
 		t.tell("repeating the test until the timeout: " + lack.reason)

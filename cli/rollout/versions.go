@@ -68,7 +68,7 @@ func (o Options) draftFor(d api.Deployment, namesGroup bool) (_ canary.Draft, is
 	}
 	drafts = slices.DeleteFunc(slices.Clone(drafts), func(draft canary.Draft) bool { return !isNamed(draft.ID) })
 	if len(drafts) != 1 {
-		const text = "--version %.40s names no single draft for group '%s': `luna osimage versions` lists the versions. To go back, roll back or pin the version"
+		const text = "--version %.40s names no single draft for group '%s': see `luna osimage versions`. For a version that is older or rolled back, use a rollback, a promotion or a pin"
 		return canary.Draft{}, false, inventory.Errorf(inventory.KindRefused, "group", d.Standing.Group, text, o.Version, d.Standing.Group)
 	}
 	if !d.IsAdmin {

@@ -472,17 +472,21 @@ var versionStories = map[string]func(w *world){
 		w.expectVersions(2, 1, 1, 1)
 		w.expectBoots(1, 1, 1, 1)
 	},
-	"the heads record the failure of a canary without its command": func(w *world) {
-		for _, fault := range []string{"script", "kernel", "command"} {
+	"a draft whose canary fails without its command reaches no other node, and a rollback takes only it": func(w *world) {
+		w.build("")
+		w.expect(bothGroups, with(""), "n1 reboot, n2 reboot, n3 reboot, n4 reboot", "redeployed redeployed redeployed redeployed")
+		for _, fault := range []string{"script", "kernel", "command", "sshd"} {
 			for _, end := range []func(string, Options, time.Duration){w.kill, w.interrupt} {
 				w.draft(fault)
 				end("%cpu", with(""), 6*time.Second)
 				time.Sleep(10 * time.Minute)
-				w.expectWarning("has failed on n1, so it is not promoted")
+				w.expectWarning("the canary n1 had not passed its test")
+				w.expect("%cpu,-n1", with(""), "", "pending pending; the canary n1 has no result.*")
+				w.rollBack()
 				if report, ok := w.newProcess().redeploy(w.t.Context(), "n1", with("")); !ok {
 					w.t.Error(summary(report))
 				}
-				w.expectVersions(1, 1, 1, 1)
+				w.expectVersions(2, 2, 2, 2)
 			}
 		}
 	},

@@ -152,7 +152,6 @@ func newWorld(t *testing.T, seed uint64, nodes, inSecondGroup int) *world {
 
 // lead does the task of the leader until the test ends.
 func (w *world) lead() {
-	lapses := canary.Lapses{Head: &w.head}
 	for {
 		select {
 		case <-w.t.Context().Done():
@@ -166,7 +165,7 @@ func (w *world) lead() {
 			}
 		})
 		if inv != nil {
-			_ = lapses.Check(w.t.Context(), inv, time.Now()) // a rollout may come first
+			_ = w.head.EndHolds(w.t.Context(), inv, time.Now()) // a rollout may come first
 		}
 	}
 }

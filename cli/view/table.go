@@ -60,7 +60,8 @@ func withModern(object string, fields map[string]any, o any) map[string]any {
 		if vars := VarsText(values[f.Name]); f.Name == "vars" && vars != "" {
 			fields[f.Name] = vars
 		}
-		if shown || slices.Contains(old, f.Name) || f.Kind() == "object" || isBookkeeping(f) {
+		hasRow := shown || slices.Contains(old, f.Name)
+		if hasRow || f.Kind() == "object" || isBookkeeping(f) {
 			continue
 		}
 		v := values[f.Name]

@@ -12,6 +12,16 @@ func Map[E, R any](list []E, f func(E) R) []R {
 	return results
 }
 
+// Filter returns the elements that fulfill a condition, or nil.
+func Filter[E any](list []E, condition func(E) bool) (some []E) {
+	for _, e := range list {
+		if condition(e) {
+			some = append(some, e)
+		}
+	}
+	return some
+}
+
 // AppendNew appends the elements that the list does not have yet.
 func AppendNew[S ~[]E, E comparable](list S, more ...E) S {
 	for _, e := range more {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/outdated"
@@ -37,18 +38,9 @@ func (l *Ledger) admit(r TurnRequest) Turns {
 		}
 	}
 	var answer Turns
-	isListed := map[TurnObstacle]bool{}
 	for _, w := range r.Wishes {
-		f, exists := l.facts(w.Node)
-		if !exists {
-			continue
-		}
-		for _, o := range l.decide(r, w, f).obstacles {
-			if !isListed[o] {
-				isListed[o] = true
-				answer.Obstacles = append(answer.Obstacles, o)
-			}
-		}
+		f, _ := l.facts(w.Node)
+		answer.Obstacles = lists.AppendNew(answer.Obstacles, l.decide(r, w, f).obstacles...)
 	}
 	return answer
 }
@@ -65,10 +57,7 @@ func (l *Ledger) grantAll(r TurnRequest, v verdict) (turns []Turn) {
 		if len(turns) == limit {
 			break
 		}
-		f, exists := l.facts(w.Node)
-		if !exists {
-			continue
-		}
+		f, _ := l.facts(w.Node)
 		if d := l.decide(r, w, f); d.verdict == v {
 			turns = append(turns, l.grant(r, w, f, d))
 		}
@@ -134,7 +123,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 // rejected, so any rollout may bring the correction to such a node.
 func lacksTest(own TurnObstacle, state State) bool {
 	bringsCorrection := own.Test == TestScheduler && state == Retryable
-	return own.ByCheck && !bringsCorrection
+	return own.Test != "" && !bringsCorrection
 }
 
 func (o TurnObstacle) hasFailed() bool { return o.Failure != "" }
@@ -217,7 +206,7 @@ func healthBefore(a inventory.Attempt, w TurnWish, f Facts) state.Health {
 	h := state.Health{Problems: a.Problems, Interfaces: w.Interfaces}
 	wasLockedOut := a.Failure.Check == TestLogin
 	h.Login = w.Login || (a.Login && w.PeerLogin) || wasLockedOut
-	if storedState(a).MayBeBroken() {
+	if a.IsUnsettled() {
 		h.SSH = w.SSH || a.SSH
 		h.Interfaces = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Interfaces, w.Interfaces))))
 		return h
@@ -240,11 +229,7 @@ func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 		l.enter(a.System, inventory.Canary{Node: f.ID, Name: w.Node, Rollout: r.Rollout, Since: l.Now, Minor: d.onlyKexec})
 	}
 	a.Rollout = r.Rollout
-	if d.verdict == repeatAnswer {
-		l.move(f, renew, a)
-	} else {
-		l.move(f, grant, a)
-	}
+	l.hold(a)
 	turn := Turn{Node: w.Node, Kexec: a.Kexec, Health: healthOf(a)}
 	turn.Canary = d.verdict != inBatch && canaryIn(l.trial(a.System), f.ID) != nil
 	turn.Resumed = a.Restart && !w.Restart
@@ -261,7 +246,7 @@ func healthOf(a inventory.Attempt) state.Health {
 // newAttempt returns the record of a turn that begins now. An earlier failure stays until the node is healthy.
 func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f Facts, d decision) inventory.Attempt {
 	h := healthBefore(last, w, f)
-	isOverruled := storedState(last) == Healthy && last.Began.IsZero()
+	isOverruled := isHealthy(last) && last.Began.IsZero()
 	wasNeverHealthy := last.Healthy.IsZero() && !isOverruled
 	if d.verdict == asCanary && wasNeverHealthy { // the node may have lost them in a boot outside of a rollout
 		h.SSH = h.SSH || w.PeerSSH
@@ -275,7 +260,7 @@ func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f
 	if w.Login {
 		a.Keys = r.Keys
 	}
-	a.WasWell = !l.isUnwell(w, f) && !storedState(last).MayBeBroken()
+	a.WasWell = !l.isUnwell(w, f) && !last.IsUnsettled()
 	if !f.Local {
 		a.System = f.Target
 		a.Upgrades = f.Upgrades || (last.Upgrades && last.IsUnsettled() && last.System.Version == f.Target.Version)
@@ -308,7 +293,6 @@ func (l *Ledger) enter(s inventory.System, c inventory.Canary) {
 // plan returns the turns of a rollout in which every node returns. The command divides their rounds into batches.
 func (l *Ledger) plan(r TurnRequest) (all Turns) {
 	r.Batch = 0
-	r.Wishes = slices.Clone(r.Wishes)
 	for round := 0; ; round++ {
 		answer := l.admit(r)
 		if len(answer.Turns) == 0 {

@@ -52,15 +52,16 @@ func (l *Ledger) blockers(f Facts) (all []blocker) {
 	return all
 }
 
-// isStillBroken reports whether a canary is in the group and in service, and has not been healthy since a change has damaged it.
-func (l *Ledger) isStillBroken(c inventory.Canary, group inventory.ID) bool {
+// serves reports whether a canary is still in a group, and in service.
+func (l *Ledger) serves(c inventory.Canary, group inventory.ID) bool {
 	n, exists := l.inv.NodeByID(c.Node)
-	servesGroup := exists && n.Group == group && !n.InMaintenance()
-	if !servesGroup || c.Failure.NoBoot {
-		return false
-	}
+	return exists && n.Group == group && !n.InMaintenance()
+}
+
+// isStillBroken reports whether a canary serves a group, and has not been healthy since a change has damaged it.
+func (l *Ledger) isStillBroken(c inventory.Canary, group inventory.ID) bool {
 	a := l.attempt(c.Node)
-	return storedState(a).MayBeBroken() && !a.Healthy.After(c.Since)
+	return l.serves(c, group) && !c.Failure.NoBoot && a.IsUnsettled() && !a.Healthy.After(c.Since)
 }
 
 // nameOf returns the present name of a canary, or the last name of a deleted one.
@@ -89,7 +90,6 @@ func (l *Ledger) obstacles(blockers []blocker, r TurnRequest) (all []TurnObstacl
 		o.Failure = cmp.Or(b.Failure.Reason, o.Failure)
 		o.Retry = l.canRetry(b)
 		if test := b.Failure.Check; test != "" && !r.hasTest(test) {
-			o.ByCheck = true
 			o.Test = test
 		}
 	}
@@ -104,5 +104,5 @@ func (l *Ledger) canRetry(b blocker) bool {
 	}
 	p := l.proof(b.system.Version)
 	triesVersion := !IsProven(*p) || HasFailed(*p, f.Group)
-	return f.Target == b.system || triesVersion || storedState(l.attempt(b.Node)).MayBeBroken()
+	return f.Target == b.system || triesVersion || l.attempt(b.Node).IsUnsettled()
 }

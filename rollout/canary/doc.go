@@ -3,7 +3,7 @@
 // A system is an image version with settings. A turn is the permission of one rollout to restart one node. Only canaries get a turn
 // for a system until one of them has returned healthy with it.
 //
-//	state.go     the states of a node, and the table of their transitions
+//	state.go     the states of a node
 //	admit.go     whether a node gets a turn
 //	blockers.go  the canaries that keep other nodes from a system
 //	finish.go    the results of turns

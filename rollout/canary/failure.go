@@ -26,7 +26,7 @@ func (l *Ledger) recordFailure(a inventory.Attempt, f Facts, r TurnRequest, resu
 		change = a.Failure.Change
 	}
 	a.Failure = inventory.Failure{
-		System: failedSystem(a, f, result), Reason: cmp.Or(state.OneLine(result.Reason), "no reason was given"), Check: r.failedTest(result),
+		System: failedSystem(a, f, result), Reason: cmp.Or(state.OneLine(result.Reason), "no reason was given"), Check: result.Test,
 		At: l.Now, Since: cmp.Or(a.Failure.Since, l.Now), Reported: f.State.Reported, Group: f.Group, Own: f.Sent.Own,
 	}
 	a.Failure.NoBoot = isOwnBoot(a, result) && !hasReported(a, f) && !result.Kexec
@@ -41,7 +41,7 @@ func (l *Ledger) recordFailure(a inventory.Attempt, f Facts, r TurnRequest, resu
 	if !a.Failure.NoBoot {
 		a.Failure.Change = change
 	}
-	isProven := l.hasGroupProven(a, f, r)
+	isProven := covers(l.trial(a.Failure.System), healthOf(a), r) && !l.isDraft(f) // a draft is proven for one group at a time
 	t := l.editTrial(a.Failure.System)
 	switch c := canaryIn(*t, a.Node); {
 	case c != nil:
@@ -64,12 +64,6 @@ func (l *Ledger) recordFailure(a inventory.Attempt, f Facts, r TurnRequest, resu
 	return a
 }
 
-// hasGroupProven reports whether other nodes have passed all tests of a failed node with its system. A draft is proven only for the
-// groups whose canaries have promoted it.
-func (l *Ledger) hasGroupProven(a inventory.Attempt, f Facts, r TurnRequest) bool {
-	return covers(l.trial(a.Failure.System), healthOf(a), r) && !l.isDraft(f)
-}
-
 // failedSystem returns the system with which a node has failed, or the zero System if the failure says nothing about a system.
 func failedSystem(a inventory.Attempt, f Facts, result TurnResult) inventory.System {
 	if a.System == (inventory.System{}) {
@@ -78,9 +72,6 @@ func failedSystem(a inventory.Attempt, f Facts, result TurnResult) inventory.Sys
 	if isOwnBoot(a, result) {
 		if loaded, ok := loadedSystem(a, f); ok {
 			return loaded
-		}
-		if hasReported(a, f) && f.State.Version == f.Target.Version && f.Target.Version != a.System.Version {
-			return f.Target
 		}
 		return a.System
 	}
@@ -118,7 +109,7 @@ func (l *Ledger) hasLostTrust(s inventory.System) bool {
 	returned := 0
 	var lastReturned time.Time
 	for a := range l.allAttempts() {
-		if a.System == s && storedState(a) == Healthy {
+		if a.System == s && isHealthy(a) {
 			returned++
 			if a.Began.After(lastReturned) {
 				lastReturned = a.Began

@@ -240,7 +240,7 @@ var failures = map[string]func(s *site){
 		s.rollouts++
 		s.ask(TurnRequest{Check: "wrong", Wishes: []TurnWish{s.wish("n1")}})
 		s.boot("n1")
-		s.ask(TurnRequest{Check: "wrong", Results: []TurnResult{{Node: "n1", Outcome: OutcomeFailed, Restarted: true, ByCheck: true}}})
+		s.ask(TurnRequest{Check: "wrong", Results: []TurnResult{{Node: "n1", Outcome: OutcomeFailed, Restarted: true, Test: "wrong"}}})
 		s.expect("222", "")
 	},
 	"a restore makes the running versions unknown": func(s *site) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/state"
@@ -20,8 +21,10 @@ func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 	if a.Rollout != r.Rollout { // the test of a current node needs no turn
 		hasPassed := result.Outcome == OutcomeHealthy && !result.Restarted
 		hasLostCard := len(common(a.Interfaces, filesync.MissingCards(l.inv, f.ID))) > 0 // which a rollout without a login cannot see
-		if hasPassed && !hasLostCard && l.move(f, passTest, a) {
+		if hasPassed && !hasLostCard && !a.Open && a.Failure.Reason != "" {
 			l.forgetBatchFailure(a.Failure.System, f.ID)
+			a.Failure = inventory.Failure{}
+			l.attempts[f.ID] = a
 		}
 		return
 	}
@@ -34,29 +37,25 @@ func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 		l.refuseKexec(a, result)
 	}
 	switch result.Outcome {
-	case OutcomeRunning:
-		l.noteFailingTest(a, r.failedTest(result))
-		l.move(f, renew, a)
-	case OutcomeInterrupted:
-		l.noteFailingTest(a, r.failedTest(result))
-		l.move(f, interrupt, a)
+	case OutcomeRunning, OutcomeInterrupted:
+		// A rollout that takes the turn over needs the test that the canary has not passed so far.
+		if c := canaryIn(l.trial(a.System), a.Node); c != nil && c.Failure.Reason == "" {
+			c.Failure.Check = cmp.Or(result.Test, c.Failure.Check)
+		}
 	case OutcomeUntouched:
 		l.release(a)
 		a.System = inventory.System{} // the node has not tried it
-		l.move(f, cancel, a)
 	case OutcomeHealthy:
-		l.move(f, succeed, l.recordReturn(a, f, r, result))
+		a = l.recordReturn(a, f, r, result)
 	case OutcomeFailed:
-		l.move(f, fail, l.recordFailure(a, f, r, result))
+		a = l.recordFailure(a, f, r, result)
 	}
-}
-
-// noteFailingTest remembers the test that a canary has not passed so far. A rollout that takes the turn over needs the same test.
-func (l *Ledger) noteFailingTest(a inventory.Attempt, test string) {
-	c := canaryIn(l.trial(a.System), a.Node) // belongs to the copy of the ledger
-	if c != nil && c.Failure.Reason == "" && test != "" {
-		c.Failure.Check = test
+	if result.Outcome == OutcomeRunning {
+		l.hold(a)
+		return
 	}
+	a.Open, a.Holds, a.Rollout = result.Outcome == OutcomeInterrupted, false, ""
+	l.attempts[f.ID] = a
 }
 
 // isOwnBoot reports whether the rollout, or the one before it, has restarted the node. Otherwise the boot began before the turn.
@@ -79,7 +78,7 @@ func loadedSystem(a inventory.Attempt, f Facts) (_ inventory.System, ok bool) {
 
 // recordReturn changes the trials for a healthy node, and returns its new record.
 func (l *Ledger) recordReturn(a inventory.Attempt, f Facts, r TurnRequest, result TurnResult) inventory.Attempt {
-	a.Healthy = l.Now
+	a.Healthy, a.Failure = l.Now, inventory.Failure{}
 	a.SSH = result.SSH
 	a.Login = result.Login
 	if result.Login {
@@ -170,7 +169,7 @@ func remember(list []string, text string) []string {
 
 // common returns the texts that are in both lists.
 func common(a, b []string) []string {
-	return slices.DeleteFunc(slices.Clone(a), func(text string) bool { return !slices.Contains(b, text) })
+	return lists.Filter(a, func(text string) bool { return slices.Contains(b, text) })
 }
 
 // release gives up the place of a canary whose turn says nothing against its system. A place from an earlier rollout stays.
@@ -216,8 +215,7 @@ func (l *Ledger) overrule(f Facts) {
 			t.NoKexecFrom = ""
 		}
 	}
-	last := l.attempt(f.ID)
-	accepted := inventory.Attempt{Node: f.ID, Revision: last.Revision, Seen: l.Now, Healthy: last.Healthy}
-	accepted.Problems = state.SetupProblems(f.State)
-	l.move(f, overrule, accepted)
+	if last := l.attempt(f.ID); !IsBusy(last, l.Now) {
+		l.attempts[f.ID] = inventory.Attempt{Node: f.ID, Revision: last.Revision, Seen: l.Now, Healthy: last.Healthy, Problems: state.SetupProblems(f.State)}
+	}
 }

@@ -88,8 +88,8 @@ func (l *Ledger) isDead(c inventory.Canary) bool {
 // them.
 func (l *Ledger) dueWishes(r TurnRequest) []TurnWish {
 	canWait := func(w TurnWish) bool {
-		f, exists := l.facts(w.Node)
-		if !exists || !l.isUnwell(w, f) || l.attempt(f.ID).Rollout == r.Rollout {
+		f, _ := l.facts(w.Node)
+		if !l.isUnwell(w, f) || l.attempt(f.ID).Rollout == r.Rollout {
 			return false
 		}
 		isOwn := func(b blocker) bool { return b.Node == f.ID && !l.isUnwellCanary(b) }

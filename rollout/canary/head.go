@@ -7,9 +7,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// maxDeleted is the number of deleted versions whose failures the heads remember. A build of the same image directory brings a version back.
-const maxDeleted = 100
-
 // Head applies the requests of rollouts to the replicated inventory.
 type Head struct {
 	// Read returns the newest inventory, and the time.
@@ -31,38 +28,28 @@ func (h *Head) Turns(ctx context.Context, r TurnRequest) (Turns, error) {
 		if r.Plan || !hasChanges {
 			return answer, nil
 		}
-		err = h.commit(ctx, l)
+		changes, err := l.changes()
 		if err == nil {
-			return answer, nil
+			err = h.Commit(ctx, changes)
 		}
-		if inventory.AsError(err).Kind != inventory.KindInUse {
-			return Turns{}, err
+		if err == nil || inventory.AsError(err).Kind != inventory.KindInUse {
+			return answer, err
 		}
 	}
 	return Turns{}, ctx.Err()
 }
 
-// commit stores the changed records.
-func (h *Head) commit(ctx context.Context, l *Ledger) error {
-	l.forgetDeleted()
-	changes, err := l.changes()
-	if err != nil {
-		return err
-	}
-	return h.Commit(ctx, changes)
-}
-
-// forgetDeleted deletes the proofs of deleted versions.
-func (l *Ledger) forgetDeleted() {
-	kept := 0
-	for p := range l.inv.Proofs() {
-		if _, exists := l.inv.Version(p.Version); exists {
-			continue
+// EndHolds lets the nodes of killed commands boot the version of their group again. The leader calls it every RenewInterval.
+func (h *Head) EndHolds(ctx context.Context, inv *inventory.Inventory, now time.Time) error {
+	var c inventory.RecordRollout
+	for n := range inv.Nodes() {
+		if a := inv.Attempt(n.ID); a.Holds && !wasSeen(a, now, longPatience) {
+			a.Holds = false
+			c.Attempts = append(c.Attempts, a)
 		}
-		if FailedOn(l.inv, p.Version) != "" && kept < maxDeleted {
-			kept++
-			continue
-		}
-		l.proof(p.Version).Trials = nil
 	}
+	if c.Attempts == nil {
+		return nil
+	}
+	return h.Commit(ctx, c)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/outdated"
@@ -65,9 +66,7 @@ type Ledger struct {
 
 // NewLedger returns a Ledger without changes.
 func NewLedger(inv *inventory.Inventory, now time.Time, facts func(node string) (Facts, bool)) *Ledger {
-	l := &Ledger{Now: now, inv: inv, facts: facts, proofs: map[string]*inventory.Proof{}, attempts: map[inventory.ID]inventory.Attempt{}}
-	l.listsOnly = map[uint64]bool{}
-	return l
+	return &Ledger{Now: now, inv: inv, facts: facts, proofs: map[string]*inventory.Proof{}, attempts: map[inventory.ID]inventory.Attempt{}, listsOnly: map[uint64]bool{}}
 }
 
 // Handle applies a request. It ignores unknown nodes, because an administrator can delete a node during its turn.
@@ -82,6 +81,10 @@ func (l *Ledger) Handle(r TurnRequest) Turns {
 			l.finish(r, f, result)
 		}
 	}
+	r.Wishes = lists.Filter(r.Wishes, func(w TurnWish) bool {
+		_, exists := l.facts(w.Node)
+		return exists
+	})
 	if r.Plan {
 		return l.plan(r)
 	}
@@ -89,8 +92,13 @@ func (l *Ledger) Handle(r TurnRequest) Turns {
 }
 
 // changes returns the command that stores the changed records. During an upgrade, the records lack the fields of later formats.
-func (l *Ledger) changes() (inventory.RecordRollout, error) {
-	var c, storable inventory.RecordRollout
+func (l *Ledger) changes() (storable inventory.RecordRollout, _ error) {
+	c := inventory.RecordRollout{Promotions: l.promotions, Rollbacks: l.rollbacks}
+	for p := range l.inv.Proofs() {
+		if _, exists := l.inv.Version(p.Version); !exists { // if a build repeats it, it is a new draft
+			l.proof(p.Version).Trials = nil
+		}
+	}
 	for _, version := range slices.Sorted(maps.Keys(l.proofs)) {
 		p := *l.proofs[version]
 		if !bytes.Equal(l.inv.Marshal(p), l.inv.Marshal(l.inv.Proof(version))) {
@@ -100,7 +108,6 @@ func (l *Ledger) changes() (inventory.RecordRollout, error) {
 	for _, node := range slices.Sorted(maps.Keys(l.attempts)) {
 		c.Attempts = append(c.Attempts, l.attempts[node])
 	}
-	c.Promotions, c.Rollbacks = l.promotions, l.rollbacks
 	err := json.Unmarshal(l.inv.Marshal(c), &storable)
 	return storable, err
 }

@@ -54,14 +54,6 @@ func (r TurnRequest) tests(withLogin bool) (all []string) {
 	return all
 }
 
-// failedTest returns the test that a node has not passed, or "".
-func (r TurnRequest) failedTest(result TurnResult) string {
-	if result.ByCheck {
-		return r.Check
-	}
-	return result.Test
-}
-
 // TurnWish asks for the turn of a node.
 type TurnWish struct {
 	Node     string           `json:"node"`
@@ -91,14 +83,12 @@ type TurnResult struct {
 	Node      string `json:"node"`
 	Outcome   string `json:"outcome" enum:"running,healthy,failed,untouched,interrupted"`
 	Reason    string `json:"reason,omitempty" doc:"why the node has failed"`
-	ByCheck   bool   `json:"by_check,omitempty" doc:"the node has not passed the check"`
+	Test      string `json:"test,omitempty" maxLength:"64" doc:"test that the node has not passed: login, scheduler, or the digest of the check"`
 	Restarted bool   `json:"restarted,omitempty" doc:"the rollout has restarted the node in this turn"`
 	SSH       bool   `json:"ssh,omitempty" doc:"the SSH server of the new system answers"`
+	Login     bool   `json:"login,omitempty" doc:"the rollout can log in to the new system"`
 	Kexec     bool   `json:"kexec,omitempty" doc:"a kexec has begun"`
 	NoKexec   string `json:"no_kexec,omitempty" doc:"why the kexec has not begun, or why the node has not come back from it"`
-
-	Login bool   `json:"login,omitempty" doc:"the rollout can log in to the new system"`
-	Test  string `json:"test,omitempty" enum:"login,scheduler" doc:"further test that the node has not passed"`
 }
 
 // Turns is the answer to a TurnRequest. If a wish has no turn and no obstacle, the rollout reads the node and asks again.
@@ -124,7 +114,6 @@ type TurnObstacle struct {
 	Version string `json:"version,omitempty"`
 	Wait    bool   `json:"wait,omitempty" doc:"another rollout waits for the result of the node"`
 	Failure string `json:"failure,omitempty" doc:"why the canary has failed; empty if it has no result"`
-	ByCheck bool   `json:"by_check,omitempty" doc:"the canary has failed a check that this rollout does not have"`
 	Retry   bool   `json:"retry,omitempty" doc:"a restart of the canary would try the system again"`
-	Test    string `json:"test,omitempty" doc:"by_check: the digest of the check, or the name of a further test"`
+	Test    string `json:"test,omitempty" doc:"test that the canary has not passed, if this rollout cannot make it"`
 }

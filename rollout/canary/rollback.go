@@ -7,28 +7,19 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// RollbackOf returns the command that takes back the last promotion of an osimage, or all versions after the version to. Drafts that have
-// failed since that promotion are taken back in its place, because their canaries are what the administrator has just seen fail.
+// RollbackOf returns the command that takes back all versions after the version to, or else the last promotion. Drafts whose canaries have
+// not passed are taken back in place of that promotion, because they are what the administrator has just seen fail.
 func RollbackOf(inv *inventory.Inventory, o *inventory.OSImage, to string) (inventory.RollBack, error) {
-	c := inventory.RollBack{OSImage: o.Name}
-	target, hasTarget := inv.Version(to)
-	if to != "" && (!hasTarget || target.Image != o.ID) {
-		return c, inventory.Errorf(inventory.KindNotFound, "version", to, "osimage '%[1]s' has no version '%.40[2]s': `luna osimage versions %[1]s` lists the versions", o.Name, to)
+	if to != "" {
+		return rollbackAfter(inv, o, to)
 	}
-	for _, v := range inv.SortedVersions(o.ID) {
-		isFailedDraft := to == "" && inv.IsDraft(v, o.NewGroup()) && FailedOn(inv, v.ID) != ""
-		isLater := hasTarget && (v.Compare(target) > 0 || wasPromotedAfter(inv, o, v, target))
-		if (isFailedDraft || isLater) && !o.IsRolledBack(v.ID) {
-			c.Versions = append(c.Versions, v.ID)
-		}
-	}
-	history := inv.Promotions(o.NewGroup())
-	if isUntried := hasTarget && !history.Has(to); isUntried && slices.ContainsFunc(c.Versions, history.Has) {
-		return c, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "no group has had version %[2]s. To give it to all groups without a canary: luna osimage promote %[1]s %[2]s", o.Name, to)
-	}
-	if to != "" || c.Versions != nil {
+	c := rollbackIf(inv, o, func(v *inventory.ImageVersion) bool {
+		return inv.IsDraft(v, o.NewGroup()) && NotPassedBy(inv, v.ID) != ""
+	})
+	if c.Versions != nil {
 		return c, nil
 	}
+	history := inv.Promotions(o.NewGroup())
 	if len(history) < 2 {
 		return c, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "osimage '%[1]s' has no earlier promoted version: `luna osimage versions %[1]s` lists the versions", o.Name)
 	}
@@ -42,15 +33,33 @@ func RollbackOf(inv *inventory.Inventory, o *inventory.OSImage, to string) (inve
 	return c, nil
 }
 
-func hasOnlyFailed(inv *inventory.Inventory, version string) bool {
-	return FailedOn(inv, version) != "" && !inv.Proof(version).HasReturn()
+// rollbackAfter takes back what was built or promoted after a version. The two orders differ if a build has repeated an earlier version.
+func rollbackAfter(inv *inventory.Inventory, o *inventory.OSImage, id string) (inventory.RollBack, error) {
+	to, err := inv.VersionOf(o, id)
+	if err != nil {
+		return inventory.RollBack{}, err
+	}
+	promoted := inv.PromotedVersions(o.NewGroup())
+	promotedLater := promoted[:max(0, slices.Index(promoted, to))]
+	c := rollbackIf(inv, o, func(v *inventory.ImageVersion) bool { return v.Compare(to) > 0 || slices.Contains(promotedLater, v) })
+	if history := inv.Promotions(o.NewGroup()); !history.Has(to.ID) && slices.ContainsFunc(c.Versions, history.Has) {
+		return c, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "no group has had version %[2]s. To give it to all groups without a canary: luna osimage promote %[1]s %[2]s", o.Name, to.ID)
+	}
+	return c, nil
 }
 
-// wasPromotedAfter matters if a build has repeated the earlier version, and so has made it the newest one.
-func wasPromotedAfter(inv *inventory.Inventory, o *inventory.OSImage, v, earlier *inventory.ImageVersion) bool {
-	promoted := inv.PromotedVersions(o.NewGroup())
-	at := slices.Index(promoted, v)
-	return at >= 0 && at < slices.Index(promoted, earlier)
+func rollbackIf(inv *inventory.Inventory, o *inventory.OSImage, condition func(*inventory.ImageVersion) bool) inventory.RollBack {
+	c := inventory.RollBack{OSImage: o.Name}
+	for _, v := range inv.SortedVersions(o.ID) {
+		if !o.IsRolledBack(v.ID) && condition(v) {
+			c.Versions = append(c.Versions, v.ID)
+		}
+	}
+	return c
+}
+
+func hasOnlyFailed(inv *inventory.Inventory, version string) bool {
+	return FailedOn(inv, version) != "" && !inv.Proof(version).HasReturn()
 }
 
 // Rollback returns the command that takes its version away from a node, or "" if there is no earlier one. Without a node, the command is

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
 )
@@ -30,6 +31,7 @@ type Standing struct {
 	Change  string `json:"change,omitempty" doc:"what was new to the failed node: version, settings, values, lists or unknown"`
 	Check   string `json:"check,omitempty" doc:"test that the present boot has failed: login, scheduler, or the digest of a check"`
 	Damaged bool   `json:"damaged,omitempty" doc:"the node has failed as a canary, so its hardware is probably not the cause"`
+	Canary  bool   `json:"canary,omitempty" doc:"the node is a canary without a result"`
 	Excused bool   `json:"excused,omitempty" doc:"the failure concerns only the node, and holds no other node back"`
 	Blocks  bool   `json:"blocks,omitempty" doc:"the target version counts as failed until this canary has restarted and is healthy"`
 
@@ -56,13 +58,8 @@ type Sample []GroupPeer
 
 // Needs reports whether the sample has room for a node with the version.
 func (s Sample) Needs(version string) bool {
-	count := 0
-	for _, p := range s {
-		if p.Version == version {
-			count++
-		}
-	}
-	return count < peersOfVersion && len(s) < maxPeers
+	alike := lists.Filter(s, func(p GroupPeer) bool { return p.Version == version })
+	return len(alike) < peersOfVersion && len(s) < maxPeers
 }
 
 // Standing describes a node.
@@ -70,13 +67,14 @@ func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 	a := l.attempt(f.ID)
 	s := &Standing{
 		State: l.state(f), System: f.Target, Exact: f.Exact, Proven: IsProven(*l.proof(f.Target.Version)), Failure: a.Failure.Reason, Health: healthOf(a),
-		Peers:  slices.DeleteFunc(slices.Clone(group), func(p GroupPeer) bool { return p.Name == f.State.Name }),
+		Peers:  lists.Filter(group, func(p GroupPeer) bool { return p.Name != f.State.Name }),
 		Format: l.inv.Format(), Settings: string(f.Need), Restored: f.Restored, Keys: a.Keys, Draft: f.Draft,
 	}
 	s.Blocks = slices.ContainsFunc(l.proof(f.Target.Version).Trials, func(t inventory.Trial) bool {
 		c := canaryIn(t, f.ID)
 		return c != nil && failsVersion(t, *c)
 	})
+	s.Canary = a.Open && canaryIn(l.trial(a.System), f.ID) != nil
 	if a.Failure.Reason != "" {
 		l.describeFailure(s, a.Failure, f)
 	}

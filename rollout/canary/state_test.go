@@ -1,11 +1,45 @@
 package canary
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
 	"github.com/clustervision/luna/inventory"
 )
+
+// event changes the state of a node.
+type event string
+
+// The first five events come from the rollout that has the turn, and the heads see the last three without a request.
+const (
+	renew      event = "renew"       // the rollout still waits for the node
+	succeed    event = "succeed"     // the node has returned
+	fail       event = "fail"        // the node has not returned
+	cancel     event = "cancel"      // the node has certainly not restarted
+	interrupt  event = "interrupt"   // the rollout no longer waits
+	grant      event = "grant"       // a rollout gets the turn
+	passTest   event = "pass test"   // a failed node passes the test for current nodes
+	overrule   event = "overrule"    // an administrator accepts the node as it is
+	lapse      event = "lapse"       // the rollout has not renewed the turn for busyTime
+	bootBegins event = "boot begins" // the node has begun to boot its target system
+	correct    event = "correct"     // the target system is not the failed one
+)
+
+// transitions has the next state for each event. An event without an entry changes nothing. A rollout renews only the turns of its
+// canaries, so its results also count after a lapse.
+var transitions = map[State]map[event]State{
+	Fresh:      {grant: Restarting, overrule: Healthy},
+	Healthy:    {grant: Restarting, overrule: Healthy},
+	Restarting: {renew: Restarting, succeed: Healthy, fail: Failed, cancel: Healthy, interrupt: Interrupted, lapse: Interrupted},
+	Interrupted: {
+		renew: Restarting, succeed: Healthy, fail: Failed, cancel: Healthy, interrupt: Interrupted,
+		grant: Restarting, overrule: Healthy, bootBegins: Unverified,
+	},
+	Unverified: {renew: Restarting, succeed: Healthy, fail: Failed, cancel: Healthy, interrupt: Interrupted, grant: Restarting, overrule: Healthy},
+	Failed:     {grant: Restarting, passTest: Healthy, overrule: Healthy, correct: Retryable},
+	Retryable:  {grant: Restarting, passTest: Healthy, overrule: Healthy},
+}
 
 // steps has a way to cause each event for n1.
 var steps = map[event]func(s *site){
@@ -63,10 +97,7 @@ func TestTransitions(t *testing.T) {
 			if got := s.play(path...); got != from {
 				t.Fatalf("%v leads to %s, want %s", path, got, from)
 			}
-			want := from.after(e, true)
-			if want == asBefore {
-				want = Healthy
-			}
+			want := cmp.Or(transitions[from][e], from)
 			if other, ok := further[name]; ok {
 				want = other
 			}
@@ -97,12 +128,12 @@ func TestInterruptedTestIsDemanded(t *testing.T) {
 		s := newSite(t, inventory.FormatVersion, basicSite)
 		s.build("compute")
 		s.play(grant, bootBegins)
-		s.ask(TurnRequest{Check: "slurmd", Results: []TurnResult{{Node: "n1", Outcome: outcome, ByCheck: true}}})
+		s.ask(TurnRequest{Check: "slurmd", Results: []TurnResult{{Node: "n1", Outcome: outcome, Test: "slurmd"}}})
 		s.now = s.now.Add(longPatience)
 		s.rollouts++
 		wish := s.wish("n1")
 		wish.Restart = false
-		if answer := s.ask(TurnRequest{Wishes: []TurnWish{wish}}); answer.Turns != nil || !answer.Obstacles[0].ByCheck {
+		if answer := s.ask(TurnRequest{Wishes: []TurnWish{wish}}); answer.Turns != nil || answer.Obstacles[0].Test != "slurmd" {
 			t.Errorf("%s, without the check: %+v", outcome, answer)
 		}
 		if text := s.warnings(); !strings.Contains(text, "n1 had not passed its test") {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/filesync"
@@ -116,9 +117,7 @@ func (v *View) Standing(n *inventory.Node) *Standing {
 	if g, _ := v.inv.GroupByID(n.Group); !f.IsPinned {
 		s.Group, s.Drafts = g.Name, DraftsOf(v.inv, g)
 	}
-	for _, w := range v.WarningsOf(n) {
-		s.Warnings = append(s.Warnings, w.Text)
-	}
+	s.Warnings = lists.Map(v.WarningsOf(n), func(w Warning) string { return w.Text })
 	return s
 }
 
@@ -129,7 +128,7 @@ func (v *View) sample(group inventory.ID) Sample {
 	}
 	for n := range v.inv.NodesOf(group) {
 		version := state.Version(n, state.StatusOf(v.inv, n))
-		if !sample.Needs(version) || n.InMaintenance() || storedState(v.inv.Attempt(n.ID)).MayBeBroken() {
+		if !sample.Needs(version) || n.InMaintenance() || v.inv.Attempt(n.ID).IsUnsettled() {
 			continue
 		}
 		if s := v.review.State(n); state.MayRun(s) && state.HasSystem(n, state.StatusOf(v.inv, n)) {

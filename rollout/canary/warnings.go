@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/state"
@@ -27,9 +28,11 @@ var none finding.Warning
 // Warnings returns the warnings about all nodes.
 func (v *View) Warnings() []Warning { return v.warnings() }
 
-// WarningsOf returns the warnings about the group of a node.
-func (v *View) WarningsOf(n *inventory.Node) []Warning {
-	return slices.DeleteFunc(slices.Clone(v.warnings()), func(w Warning) bool { return !slices.Contains(w.groups, n.Group) })
+// WarningsOf returns the warnings about the groups of some nodes.
+func (v *View) WarningsOf(nodes ...*inventory.Node) []Warning {
+	return lists.Filter(v.warnings(), func(w Warning) bool {
+		return slices.ContainsFunc(nodes, func(n *inventory.Node) bool { return slices.Contains(w.groups, n.Group) })
+	})
 }
 
 func (v *View) findWarnings() (all []Warning) {
@@ -46,13 +49,12 @@ func (v *View) findWarnings() (all []Warning) {
 		if !exists || !hasCanaries {
 			continue
 		}
-		for g := range v.inv.Groups() {
-			if g.OSImage != version.Image || v.inv.CountNodes(g.ID) == 0 {
-				continue
+		for _, g := range v.inv.GroupsOf(version.Image) {
+			if v.inv.CountNodes(g.ID) > 0 {
+				add(v.failedVersion(*p, g), g.ID, false)
+				add(v.failedSettings(*p, g), g.ID, true)
+				add(v.unfinishedTest(*p, g), g.ID, false)
 			}
-			add(v.failedVersion(*p, g), g.ID, false)
-			add(v.failedSettings(*p, g), g.ID, true)
-			add(v.unfinishedTest(*p, g), g.ID, false)
 		}
 	}
 	return all
@@ -74,6 +76,12 @@ func canaries(inv *inventory.Inventory, p inventory.Proof, condition func(invent
 // FailedOn returns the host list of the canaries on which a version has failed, in any group.
 func FailedOn(inv *inventory.Inventory, version string) string {
 	return canaries(inv, inv.Proof(version), failsVersion)
+}
+
+// NotPassedBy is [FailedOn], and adds the canaries without a result as long as no node has returned with the version.
+func NotPassedBy(inv *inventory.Inventory, version string) string {
+	p := inv.Proof(version)
+	return canaries(inv, p, func(t inventory.Trial, c inventory.Canary) bool { return failsVersion(t, c) || !p.HasReturn() })
 }
 
 // failsSettings reports whether a canary has failed after a restart that may have changed only its settings.
@@ -118,8 +126,15 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warn
 		}
 		return w
 	}
-	if pinned := v.pinnedNodes(w, p, g); pinned.Code != "" {
-		return pinned
+	var pinned []string
+	for n := range v.inv.NodesOf(g.ID) {
+		if n.Version != nil && *n.Version == p.Version && !n.InMaintenance() {
+			pinned = append(pinned, n.Name)
+		}
+	}
+	if nodes := hostlist.Compress(pinned); nodes != "" {
+		w.Text += "but a pin gives it to " + nodes
+		return finding.EndingWith(w, "luna node set "+nodes+" version=")
 	}
 	if draft, exists := v.inv.Draft(g); !exists || draft.ID != p.Version {
 		return none
@@ -132,85 +147,46 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warn
 	return finding.EndingWith(w, "luna osimage rollback "+image.Name)
 }
 
-// pinnedNodes completes the warning about a failed version for the nodes of a group with a pin, if there are any.
-func (v *View) pinnedNodes(w finding.Warning, p inventory.Proof, g *inventory.Group) finding.Warning {
-	var names []string
-	for n := range v.inv.NodesOf(g.ID) {
-		if n.Version != nil && *n.Version == p.Version && !n.InMaintenance() {
-			names = append(names, n.Name)
-		}
-	}
-	if names == nil {
-		return none
-	}
-	pinned := hostlist.Compress(names)
-	w.Text += "but a pin gives it to " + pinned
-	return finding.EndingWith(w, "luna node set "+pinned+" version=")
-}
-
 // failedSettings returns the warning about the settings of a group that have failed with a version, if there is one.
 func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.Warning {
-	concerns := func(t inventory.Trial, c inventory.Canary) bool {
-		return failsSettings(c) && v.ledger.counts(t, c) && v.groupOf(c) == g.ID && !v.hasPassedLater(p.Version, t, c)
-	}
-	var cause, option string // of the last listed canary
-	var isAtHand bool        // luna why can examine the failure
+	var example inventory.Canary
 	list := func(condition func(inventory.Trial, inventory.Canary) bool) string {
 		return canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
-			isListed := concerns(t, c) && condition(t, c)
+			counts := failsSettings(c) && c.Failure.Group == g.ID && v.ledger.counts(t, c) && !v.hasPassedLater(p.Version, t, c)
+			isListed := counts && condition(t, c)
 			if isListed {
-				cause = nameCause(c.Failure, g)
-				option = checkOption(c.Failure)
-				n, exists := v.inv.NodeByID(c.Node)
-				isAtHand = exists && n.Group == g.ID && !n.InMaintenance()
+				example = c
 			}
 			return isListed
 		})
 	}
 	same := list(func(t inventory.Trial, c inventory.Canary) bool { return v.areUnchanged(t, c, g) })
-	if same != "" {
-		text := fmt.Sprintf("%s have failed on %s, and reach every node that boots", cause, same)
-		w := finding.New("failed-settings", text, finding.Subjects{"group": g.Name, "nodes": same})
-		if !isAtHand {
-			w.Text += ". Correct them, or if the machine was at fault, let another node try them"
-			return finding.EndingWith(w, "luna node redeploy %"+g.Name+" --settings --overrule"+option, finding.Restarts)
-		}
-		return finding.EndingWith(w, "luna why "+same)
+	nodes := same
+	if same == "" {
+		nodes = list(func(_ inventory.Trial, c inventory.Canary) bool {
+			return v.ledger.isStillBroken(c, g.ID) && !v.areKnownToWork(c.Node)
+		})
 	}
-	changed := list(func(_ inventory.Trial, c inventory.Canary) bool {
-		return v.ledger.isStillBroken(c, g.ID) && !v.areKnownToWork(c.Node)
-	})
-	if changed != "" {
-		text := fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots", cause, changed)
-		w := finding.New("untried-settings", text, finding.Subjects{"group": g.Name, "nodes": changed})
-		return finding.EndingWith(w, "luna node redeploy "+changed+" --force"+option, finding.Restarts)
+	text, option := fmt.Sprintf("the settings of group '%s' have failed on %s", g.Name, nodes), ""
+	if example.Failure.Change == inventory.ChangesUnknown {
+		text = "version " + p.Version + " or " + text
 	}
-	return none
-}
-
-// groupOf returns the group in which a canary has failed. Earlier formats do not record it.
-func (v *View) groupOf(c inventory.Canary) inventory.ID {
-	if n, exists := v.inv.NodeByID(c.Node); exists && c.Failure.Group == 0 {
-		return n.Group
+	if IsCommand(example.Failure.Check) { // the heads do not know the command
+		option = " --check 'THE COMMAND THAT HAS FAILED'"
 	}
-	return c.Failure.Group
-}
-
-// nameCause names what was new in a failure that may come from the settings of a group.
-func nameCause(f inventory.Failure, g *inventory.Group) string {
-	text := fmt.Sprintf("the settings of group '%s'", g.Name)
-	if f.Change == inventory.ChangesUnknown {
-		return "version " + f.System.Version + " or " + text
+	subjects := finding.Subjects{"group": g.Name, "nodes": nodes}
+	w := finding.New("failed-settings", text+", and reach every node that boots", subjects)
+	switch {
+	case nodes == "":
+		return none
+	case same == "":
+		w = finding.New("untried-settings", text+". The settings have changed since, but no canary has tried them, and they reach every node that boots", subjects)
+		return finding.EndingWith(w, "luna node redeploy "+nodes+" --force"+option, finding.Restarts)
+	case v.ledger.serves(example, g.ID):
+		return finding.EndingWith(w, "luna why "+nodes)
 	}
-	return text
-}
-
-// checkOption returns the option that a rollout needs for a failed canary, or "". The heads do not know the command.
-func checkOption(f inventory.Failure) string {
-	if IsCommand(f.Check) {
-		return " --check 'THE COMMAND THAT HAS FAILED'"
-	}
-	return ""
+	w.Text += ". Correct them, or if the machine was at fault, let another node try them"
+	return finding.EndingWith(w, "luna node redeploy %"+g.Name+" --settings --overrule"+option, finding.Restarts)
 }
 
 // hasPassedLater reports whether the settings of a failure have worked with a newer version, or with the one to which the canary has returned.

@@ -2,94 +2,83 @@
 package targets
 
 import (
-	"fmt"
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
+	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/rollout/canary"
 )
 
+// Moves says which version each group of an osimage boots after a change.
+func Moves(before, after *inventory.Inventory, image inventory.ID) string {
+	groups := map[string][]string{}
+	for _, g := range after.GroupsOf(image) {
+		was, is := versionOf(before, g.ID), versionOf(after, g.ID)
+		text := "change from version " + was + " to " + is
+		switch {
+		case g.Version != nil:
+			text = "stay pinned to version " + *g.Version
+		case is == "":
+			text = "have no version to boot"
+		case was == "":
+			text = "get version " + is
+		case was == is:
+			text = "keep version " + is
+		}
+		groups[text] = append(groups[text], g.Name)
+	}
+	return cmp.Or(strings.Join(sentences("nodes of group ", groups), "; "), "no group uses the osimage yet")
+}
+
 // Warnings returns the warnings about a command that gives nodes a failed or unpromoted version.
-func Warnings(_ inventory.Command, before, after *inventory.Inventory) (warnings []string, _ error) {
-	ch := change{before: before, after: after, subjects: map[string]*subjects{}}
+func Warnings(_ inventory.Command, before, after *inventory.Inventory) ([]string, error) {
+	groups, nodes := map[string][]string{}, map[string][]string{}
 	if before.Revision("group") != after.Revision("group") {
 		for g := range after.Groups() {
-			was, _ := before.GroupByID(g.ID)
-			ch.compare(was, nil, g, nil)
+			if is := versionOf(after, g.ID); is != versionOf(before, g.ID) {
+				text := doubt(after, g, is)
+				groups[text] = append(groups[text], g.Name)
+			}
 		}
 	}
+	was, is := history.NewTarget(before), history.NewTarget(after)
 	for _, n := range inventory.ChangedNodes(before, after) {
-		ch.compareNode(n)
-	}
-	for _, text := range slices.Sorted(maps.Keys(ch.subjects)) {
-		warnings = append(warnings, ch.subjects[text].String()+" "+text)
-	}
-	return warnings, nil
-}
-
-// change compares the target versions before and after a command.
-type change struct {
-	before, after *inventory.Inventory
-	subjects      map[string]*subjects // by the rest of their warning
-}
-
-// subjects are the groups and the nodes in a warning.
-type subjects struct{ groups, nodes []string }
-
-func (s subjects) String() string {
-	var parts []string
-	if s.groups != nil {
-		parts = append(parts, "the nodes of group "+hostlist.Compress(s.groups))
-	}
-	if s.nodes != nil {
-		parts = append(parts, hostlist.Compress(s.nodes))
-	}
-	return strings.Join(parts, " and ")
-}
-
-// compareNode compares a node whose pin or group has changed. A new node without a pin only gets what its group has.
-func (c *change) compareNode(n *inventory.Node) {
-	was, existed := c.before.NodeByID(n.ID)
-	hasMoved := existed && (was.Group != n.Group || was.Version != nil)
-	g, hasGroup := c.after.GroupByID(n.Group)
-	if !hasGroup || (n.Version == nil && !hasMoved) {
-		return
-	}
-	var oldGroup *inventory.Group
-	if existed {
-		oldGroup, _ = c.before.GroupByID(was.Group)
-	}
-	c.compare(oldGroup, was, g, n)
-}
-
-// compare notes a new and doubtful target version of a node, or of a group if the nodes are nil. A new object has no old group.
-func (c *change) compare(oldGroup *inventory.Group, oldNode *inventory.Node, g *inventory.Group, n *inventory.Node) {
-	v, err := c.after.IntendedVersion(g, n)
-	if err != nil {
-		return
-	}
-	if oldGroup != nil {
-		if old, err := c.before.IntendedVersion(oldGroup, oldNode); err == nil && old.ID == v.ID {
-			return
+		old, existed := before.NodeByID(n.ID)
+		g, _ := after.GroupByID(n.Group)
+		followsGroup := n.Version == nil && (!existed || (old.Version == nil && old.Group == n.Group))
+		if !followsGroup && (!existed || was.Of(old) != is.Of(n)) {
+			text := doubt(after, g, is.Of(n))
+			nodes[text] = append(nodes[text], n.Name)
 		}
 	}
-	if failedOn := canary.FailedOn(c.after, v.ID); failedOn != "" {
-		c.add(g, n, fmt.Sprintf("will boot version %s, which has failed on %s", v.ID, failedOn))
-	} else if c.after.IsDraft(v, g) {
-		c.add(g, n, fmt.Sprintf("will boot version %s, which has not been promoted", v.ID))
-	}
+	return append(sentences("the nodes of group ", groups), sentences("", nodes)...), nil
 }
 
-func (c *change) add(g *inventory.Group, n *inventory.Node, text string) {
-	if c.subjects[text] == nil {
-		c.subjects[text] = &subjects{}
+// doubt returns the end of the warning about a version for nodes of a group, or "".
+func doubt(inv *inventory.Inventory, g *inventory.Group, version string) string {
+	if failedOn := canary.FailedOn(inv, version); failedOn != "" {
+		return "will boot version " + version + ", which has failed on " + failedOn
 	}
-	if s := c.subjects[text]; n != nil {
-		s.nodes = append(s.nodes, n.Name)
-	} else {
-		s.groups = append(s.groups, g.Name)
+	if v, exists := inv.Version(version); exists && inv.IsDraft(v, g) {
+		return "will boot version " + version + ", which has not been promoted"
 	}
+	return ""
+}
+
+// versionOf returns the version that the nodes of a group boot unless they have pins of their own, or "".
+func versionOf(inv *inventory.Inventory, group inventory.ID) string {
+	return history.NewTarget(inv).Of(&inventory.Node{Group: group})
+}
+
+// sentences returns a sentence for each text that is not empty, with its names as the subject.
+func sentences(prefix string, names map[string][]string) (all []string) {
+	delete(names, "")
+	for _, text := range slices.Sorted(maps.Keys(names)) {
+		all = append(all, prefix+hostlist.Compress(names[text])+" "+text)
+	}
+	return all
 }
