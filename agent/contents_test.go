@@ -199,6 +199,10 @@ func TestVersionGainsAndLosesItsList(t *testing.T) {
 	bare.PackageList = ""
 	s.luna("osimage rollback compute")
 	h1.Do(t, inventory.DeleteVersion{Version: v.ID}, inventory.PublishVersion{OSImage: "compute", Version: bare, Head: "h1"})
+	agenttest.Eventually(t, time.Minute, "both heads have the version again", func() bool {
+		again, exists := h1.Mesh().View().Version(v.ID)
+		return exists && again.Ready
+	})
 	s.luna("osimage promote compute " + v.ID)
 	noError(t, os.Remove(listOn(h2, v)))
 	s.luna("osimage packages compute", v.ID[:8]+" are unknown: its build has recorded none")
