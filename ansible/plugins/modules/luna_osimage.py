@@ -83,7 +83,7 @@ options:
     description:
       - Promote a version for all groups, without a canary. Nodes get it at their next installation.
       - The value is the ID of a version, or its first digits, or C(newest).
-      - With O(pack), C(newest) is the result of that build, and the task fails if this result is rolled back or has failed on a canary.
+      - With O(pack), C(newest) is the result of that build, and the task fails if this result is rolled back, or if a canary has got it and has not passed.
         Otherwise it is the newest version that is not rolled back, with the same condition.
       - Check mode cannot predict the result of a build, so it shows the promotion of the newest existing version.
     type: str
@@ -315,11 +315,8 @@ def promote(task: Task, built: Optional[str]) -> None:
     version = p["promote"]
     if version == "newest":
         version = built or next((v["id"] for v in image["versions"] if v["state"] != "rolled-back"), None)
-        state = next((v["state"] for v in image["versions"] if v["id"] == version), None)
-        if state == "draft" and not built:  # one from before a rolled-back build is probably abandoned
-            version, state = image["versions"][0]["id"], image["versions"][0]["state"]
-        if state in ("rolled-back", "failed") and not (task.check and p["pack"]):  # the build can correct the version
-            text = "version %s of '%s' has the state %s: correct the tree, or name the version in promote" % (version, task.name, state)
+        if any(v["id"] == built and v["state"] == "rolled-back" for v in image["versions"]):
+            text = "version %s of '%s' has the state rolled-back: correct the tree, or name the version in promote" % (built, task.name)
             raise Refused("refused", text, task.noun, task.name)
     if not version:
         if task.check and p["pack"]:
@@ -334,6 +331,8 @@ def promote(task: Task, built: Optional[str]) -> None:
         raise Refused("not-found", "osimage '%s' has no version '%s'" % (task.name, version), "version", version)
     if len(matches) == 1 and not task.check:
         wait_replicated(task, matches[0]["id"])
+    if p["promote"] == "newest" and not (task.check and p["pack"]):  # the build can correct the version
+        task.client.preview("POST", url("/v1/osimages/%s/promote", task.name))  # refuses a failed or abandoned draft
     task.write("POST", url("/v1/osimages/%s/promote?version=%s", task.name, version))
 
 
