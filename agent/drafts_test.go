@@ -246,6 +246,12 @@ func TestBuildIsDraftAndPackPromotes(t *testing.T) {
 	if s.bootVersion().ID == draft.ID {
 		t.Error("the pack ends a rollback")
 	}
+	s.luna("node add n1 -g compute")
+	site.write("etc/command", "broken")
+	s.luna("osimage build compute -c")
+	failed := s.head.View().SortedVersions(s.bootVersion().Image)[0].ID
+	s.fails("n1", failed)
+	s.refused(buildCompute, "luna osimage promote compute "+failed)
 
 	s.luna("osimage clone compute --to copy -p " + site.tree + "-copy")
 	if clone, _ := s.head.View().OSImage("copy"); clone.RolledBack != "" || clone.Promoted != nil {

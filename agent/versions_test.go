@@ -218,7 +218,8 @@ func TestRollback(t *testing.T) {
 		s.luna("osimage rollback compute")
 		s.boots(firstVersion, "n1")
 	}
-	s.luna("osimage rollback compute --to FFFF")
+	s.refused("osimage rollback compute --to FFFF", "luna osimage promote compute ffffffffffffffff")
+	s.luna("osimage promote compute FFFF")
 	s.boots("ffffffffffffffff", "n1")
 	s.luna("osimage rollback compute --to ffff", "nothing was changed")
 	s.refused("osimage rollback compute --to 9999", "has no version '9999'")

@@ -11,8 +11,9 @@ func osimagePromote(a *app) *cobra.Command {
 		Use:   "promote NAME [VERSION]",
 		Short: "Let all groups boot a version of an osimage",
 		Long: `Promote a version of an osimage for all groups, without a canary. Each node gets it at
-its next installation, unless it is pinned. VERSION is the newest build by default, and the
-first digits of its ID are enough. luna undo reverts a promotion.
+its next installation, unless it is pinned. The first digits of VERSION are enough. By
+default it is the newest build that is not rolled back, unless a canary has got that one and has
+not passed. luna undo reverts a promotion.
 
 luna node redeploy %GROUP promotes the newest build for a group when its canary is healthy,
 so you need this command only to skip that test, or to take a rollback back.`,

@@ -33,7 +33,7 @@ last one that it still has. The first digits of its ID are enough. luna undo rev
 			return s.done(w, err)
 		}),
 	})
-	c.Flags().StringVar(&to, "to", "", "ID of the version that the nodes boot from now on")
+	c.Flags().StringVar(&to, "to", "", "ID of the last version that is not to be rolled back")
 	syntax12.Modern(c, "to")
 	return c
 }

@@ -161,8 +161,10 @@ func (p *builder) run(ctx context.Context, by inventory.Asker, r api.BuildReques
 	}
 	d, err := origin.Build{Inventory: p.start, OSImage: o, Head: p.mesh.Name, Origin: from, BootOnly: r.Boot, Force: r.Force}.Decide(v)
 	d.Command.Promote = r.Promote
-	if err == nil && r.Promote && o.IsRolledBack(v.ID) { // a script would go on to reboot nodes
-		err = inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "version %s is not promoted, because it is rolled back", v.ID)
+	isKnownBad := o.IsRolledBack(v.ID) || canary.FailedOn(p.start, v.ID) != ""
+	if err == nil && r.Promote && isKnownBad { // a script would go on to reboot nodes
+		const text = "version %[2]s is not promoted, because it is rolled back or has failed. To promote it anyway: luna osimage promote %[1]s %[2]s"
+		err = inventory.Errorf(inventory.KindRefused, "osimage", o.Name, text, o.Name, v.ID)
 	}
 	if err == nil {
 		err = p.test(ctx, v, r.Test)

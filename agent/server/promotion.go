@@ -33,11 +33,7 @@ func refuseFor(o *inventory.OSImage, format string, args ...any) error {
 	return inventory.Errorf(inventory.KindRefused, "osimage", o.Name, format, args...)
 }
 
-// rollbackOf returns the rollback of an osimage to a version, or by one step. A version that is rolled back itself needs a promotion.
 func rollbackOf(inv *inventory.Inventory, o *inventory.OSImage, version string) (inventory.Command, error) {
-	if o.IsRolledBack(version) {
-		return promotionOf(inv, o, version)
-	}
 	return canary.RollbackOf(inv, o, version)
 }
 

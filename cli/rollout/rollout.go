@@ -180,14 +180,14 @@ func (r *rollout) begin(ctx context.Context, selection string) error {
 	if err := checkStandings(all); err != nil {
 		return err
 	}
+	if err := r.choose(selection, all); err != nil {
+		return err
+	}
 	for _, d := range all {
 		n := &node{Node: d.State.Name, State: Pending, From: d.State.Version}
 		n.wasOverruled = r.Overrule && d.Standing.Failure != ""
 		r.nodes = append(r.nodes, n)
 		r.byName[n.Node] = n
-	}
-	if err := r.choose(selection, all); err != nil {
-		return err
 	}
 	r.warn(all)
 	if r.Overrule && !r.DryRun {

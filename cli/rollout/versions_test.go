@@ -318,7 +318,7 @@ var versionStories = map[string]func(w *world){
 		w.draft("kernel")
 		older := with("")
 		older.Version = w.versions[0]
-		w.expect("n1", older, "", "pending; --version 0*1 names no single draft for group 'cpu'.*")
+		w.expect("n1", older, "", "; --version 0*1 names no single draft for group 'cpu'.*")
 		w.pin(w.hosts[0], w.versions[1])
 		w.expect("n1", o, "", "skipped.*")
 		w.expectCanaries("*", o, "n4")
@@ -480,7 +480,7 @@ var versionStories = map[string]func(w *world){
 				w.draft(fault)
 				end("%cpu", with(""), 6*time.Second)
 				time.Sleep(10 * time.Minute)
-				w.expectWarning("the canary n1 had not passed its test")
+				w.expectWarning("the canary n1 had not passed its test.*: luna osimage rollback compute$")
 				w.expect("%cpu,-n1", with(""), "", "pending pending; the canary n1 has no result.*")
 				w.rollBack()
 				if report, ok := w.newProcess().redeploy(w.t.Context(), "n1", with("")); !ok {

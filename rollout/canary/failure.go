@@ -152,3 +152,12 @@ func HasFailed(p inventory.Proof, group inventory.ID) bool {
 		return slices.ContainsFunc(t.Canaries, func(c inventory.Canary) bool { return failsVersion(t, c) && c.Failure.Group == group })
 	})
 }
+
+// worksFor reports whether a version that has failed elsewhere counts as good for a group.
+func worksFor(inv *inventory.Inventory, p inventory.Proof, g *inventory.Group) bool {
+	hasReturned := func(n *inventory.Node) bool {
+		a := inv.Attempt(n.ID)
+		return a.System.Version == p.Version && isHealthy(a)
+	}
+	return !HasFailed(p, g.ID) && (IsProven(p) || slices.ContainsFunc(slices.Collect(inv.NodesOf(g.ID)), hasReturned))
+}

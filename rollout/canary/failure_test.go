@@ -111,6 +111,16 @@ var failures = map[string]func(s *site){
 			s.t.Errorf("n2 restarts as %s, and g2 as %s", s.verdict("n2"), s.verdict("g2"))
 		}
 	},
+	"a version that fails in one of two groups with equal settings stays in the other": func(s *site) {
+		s.apply(`{"groups": {"gpu": {"kernopts": ""}}}`)
+		s.build("compute")
+		s.redeploy("n1")
+		s.rollouts++
+		s.ask(TurnRequest{Check: "gpu", Wishes: []TurnWish{s.wish("g1")}})
+		s.boot("g1")
+		s.ask(TurnRequest{Check: "gpu", Results: []TurnResult{{Node: "g1", Outcome: OutcomeFailed, Restarted: true, Test: "gpu"}}})
+		s.expect("222", "version 2 .* failed on g1, but other nodes boot it.*luna group set gpu version=1")
+	},
 	"new settings do not count against the version, and stay in the status": func(s *site) {
 		s.build("compute")
 		for n := range s.machine.View().Nodes() {

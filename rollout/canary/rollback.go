@@ -42,8 +42,10 @@ func rollbackAfter(inv *inventory.Inventory, o *inventory.OSImage, id string) (i
 	promoted := inv.PromotedVersions(o.NewGroup())
 	promotedLater := promoted[:max(0, slices.Index(promoted, to))]
 	c := rollbackIf(inv, o, func(v *inventory.ImageVersion) bool { return v.Compare(to) > 0 || slices.Contains(promotedLater, v) })
-	if history := inv.Promotions(o.NewGroup()); !history.Has(to.ID) && slices.ContainsFunc(c.Versions, history.Has) {
-		return c, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, "no group has had version %[2]s. To give it to all groups without a canary: luna osimage promote %[1]s %[2]s", o.Name, to.ID)
+	history := inv.Promotions(o.NewGroup())
+	if isUntried := !history.Has(id) && slices.ContainsFunc(c.Versions, history.Has); isUntried || o.IsRolledBack(id) {
+		const text = "version %[2]s is rolled back, or no group has had it. To give it to all groups without a canary: luna osimage promote %[1]s %[2]s"
+		return c, inventory.Errorf(inventory.KindRefused, "osimage", o.Name, text, o.Name, id)
 	}
 	return c, nil
 }
@@ -88,7 +90,8 @@ func RollbackTo(inv *inventory.Inventory, g *inventory.Group, to string) string 
 	named, _ := RollbackOf(inv, image, to)
 	plain, _ := RollbackOf(inv, image, "")
 	takesOthers := slices.ContainsFunc(named.Versions, func(id string) bool { return !history.Has(id) })
-	switch worksElsewhere := HasFailed(p, g.ID) && IsProven(p); {
+	worksElsewhere := HasFailed(p, g.ID) && slices.ContainsFunc(inv.GroupsOf(image.ID), func(other *inventory.Group) bool { return worksFor(inv, p, other) })
+	switch {
 	case worksElsewhere, takesOthers && !slices.Contains(plain.Versions, history.Last()):
 		return fmt.Sprintf("luna group set %s version=%s", g.Name, to)
 	case takesOthers:

@@ -112,7 +112,7 @@ func FailedWith(inv *inventory.Inventory, n *inventory.Node) string {
 // failedVersion returns the warning about a failed version that a group boots, or that its next rollout would try.
 func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warning {
 	names := FailedOn(v.inv, p.Version)
-	if names == "" || (IsProven(p) && !HasFailed(p, g.ID)) {
+	if names == "" || worksFor(v.inv, p, g) {
 		return none
 	}
 	image, _ := v.inv.OSImageByID(g.OSImage)
@@ -140,10 +140,16 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warn
 		return none
 	}
 	w.Text += "so it is not promoted. Build a corrected version"
-	if IsProven(p) && v.inv.Promotions(image.NewGroup()).Last() == p.Version { // other groups need it
+	return v.orRollback(w, p, g)
+}
+
+// orRollback adds the rollback to the warning about a version, if no group would lose that version.
+func (v *View) orRollback(w finding.Warning, p inventory.Proof, g *inventory.Group) finding.Warning {
+	image, _ := v.inv.OSImageByID(g.OSImage)
+	if version, _ := v.inv.Version(p.Version); !v.inv.IsDraft(version, image.NewGroup()) {
 		return w
 	}
-	w.Text += ", or roll it back"
+	w.Text += ", or roll the draft back"
 	return finding.EndingWith(w, "luna osimage rollback "+image.Name)
 }
 
@@ -251,6 +257,6 @@ func (v *View) unfinishedTest(p inventory.Proof, g *inventory.Group) finding.War
 	if names == "" {
 		return none
 	}
-	text := fmt.Sprintf("the canary %s had not passed its test with version %s when its command ended. Repeat that command with the same options, or add --overrule", names, p.Version)
-	return finding.New("unfinished-test", text, finding.Subjects{"version": p.Version, "nodes": names})
+	text := fmt.Sprintf("the canary %s had not passed its test with version %s when its command ended. Repeat that command with the same options", names, p.Version)
+	return v.orRollback(finding.New("unfinished-test", text, finding.Subjects{"version": p.Version, "nodes": names}), p, g)
 }
