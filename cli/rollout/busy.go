@@ -101,7 +101,8 @@ func (r *rollout) markBusy(ctx context.Context, nodes []*node) (all bool) {
 	searches.Wait()
 	all = ctx.Err() == nil
 	for i, err := range found {
-		if all = all && err != nil; all || (r.DryRun && err != nil) {
+		all = all && err != nil
+		if err != nil && (all || r.DryRun) {
 			nodes[i].setBusy(err)
 		}
 	}

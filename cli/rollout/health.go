@@ -14,7 +14,7 @@ import (
 
 // lacks returns why the installed node of a turn has not returned yet, or nil.
 func (t *turn) lacks(ctx context.Context) *failure {
-	if lack := t.examine(ctx); ctx.Err() == nil || t.failedTest() == "" { // an interruption fails a test that the node has passed
+	if lack := t.examine(ctx); ctx.Err() == nil || t.failedTest() == "" { // after an interruption, the earlier failure counts
 		t.lack = lack
 	}
 	return t.lack

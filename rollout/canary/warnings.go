@@ -139,7 +139,11 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warn
 	if draft, exists := v.inv.Draft(g); !exists || draft.ID != p.Version {
 		return none
 	}
-	w.Text += "so it is not promoted. Build a corrected version"
+	w.Text += "so it is not promoted"
+	if v.inv.Promotions(image.NewGroup()).Has(p.Version) {
+		w.Text += " for group '" + g.Name + "'"
+	}
+	w.Text += ". Build a corrected version"
 	return v.orRollback(w, p, g)
 }
 
