@@ -20,7 +20,7 @@ const (
 	// storeTimeout bounds the wait until the end of an installation is in the inventory. The installer
 	// waits longer for an answer.
 	storeTimeout = 3 * time.Second
-	// progressTimeout is the lifetime of the last percentage of a download.
+	// progressTimeout is the lifetime of the last percentage of a download that has ended. A running one keeps it until it counts as stalled.
 	progressTimeout = 30 * time.Second
 	// reportTimeout is the time in which a report must reach the inventory. After a longer time without a leader, the node may have
 	// booted again from a different head.
@@ -46,8 +46,9 @@ type reports struct {
 }
 
 type percent struct {
-	value float64
-	at    time.Time
+	lifetime time.Duration
+	value    float64
+	at       time.Time
 }
 
 func newReports(m *mesh.Mesh, logins *power.Logins, boots *metrics.Registry) *reports {
@@ -137,6 +138,8 @@ func (r *reports) take(n *inventory.Node, report plan.Report) {
 func (r *reports) add(node string, s inventory.Status, percent float64) {
 	if s.Stage == plan.StageDownload {
 		r.setPercent(node, percent, s.Time)
+	} else {
+		r.endDownload(node)
 	}
 	delay := stageDelay
 	if s.FinishedBoots > 0 {
@@ -167,7 +170,16 @@ func (r *reports) up(node string, up bool) {
 func (r *reports) setPercent(node string, p float64, at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.percent[node] = percent{p, at}
+	r.percent[node] = percent{state.DownloadTimeout, p, at}
+}
+
+func (r *reports) endDownload(node string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p, ok := r.percent[node]; ok {
+		p.lifetime = progressTimeout
+		r.percent[node] = p
+	}
 }
 
 // progress returns the running downloads.
@@ -177,7 +189,7 @@ func (r *reports) progress() map[string]state.Progress {
 	out := map[string]state.Progress{}
 	for node, p := range r.percent {
 		age := time.Since(p.at)
-		if age > progressTimeout {
+		if age > p.lifetime {
 			delete(r.percent, node)
 			continue
 		}

@@ -100,6 +100,18 @@ func TestPercentAfterTheDownload(t *testing.T) {
 	}
 }
 
+// TestPauseInADownload: a long download whose reports pause for a minute is not stalled.
+func TestPauseInADownload(t *testing.T) {
+	r := newReports(nil, nil, nil)
+	r.setPercent("paused", 80, time.Now().Add(-time.Minute))
+	r.setPercent("ended", 100, time.Now().Add(-time.Minute))
+	r.add("ended", inventory.Status{Stage: plan.StageUnpack, Time: time.Now()}, 0)
+	r.setPercent("stalled", 80, time.Now().Add(-3*time.Minute))
+	if got := r.progress(); len(got) != 1 || got["paused"].Percent != 80 {
+		t.Errorf("the running downloads are %+v", got)
+	}
+}
+
 // TestStoredReports: in a storm of 500 nodes, three heads store at most one command for each boot. A node sends the report of its
 // success to two heads, and waits for an answer.
 func TestStoredReports(t *testing.T) {

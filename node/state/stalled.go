@@ -13,6 +13,9 @@ import (
 // SelfTestTime is the longest time between lpower on and the first DHCP request: the self-test of some machines takes minutes.
 const SelfTestTime = 10 * time.Minute
 
+// DownloadTimeout is the longest pause in the reports of a download, which nodes send every few seconds.
+const DownloadTimeout = 2 * time.Minute
+
 // HasMissedStart reports whether no head has seen a boot within SelfTestTime after the last restart of a node.
 func HasMissedStart(s *inventory.Status, now time.Time) bool {
 	return !s.SwitchedOn.IsZero() && now.Sub(s.SwitchedOn) >= SelfTestTime
@@ -24,8 +27,8 @@ func stageTimeout(stage string) time.Duration {
 	switch stage {
 	case inventory.StageAddress: // the firmware loads iPXE, and iPXE requests the boot script
 		return time.Minute
-	case plan.StageDownload: // nodes report their progress every few seconds
-		return 2 * time.Minute
+	case plan.StageDownload:
+		return DownloadTimeout
 	case StageMACAssigned, inventory.StageRequest, plan.StageRequest, plan.StageSetNet, plan.StageSuccess:
 		return 5 * time.Minute
 	}
