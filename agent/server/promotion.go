@@ -57,8 +57,11 @@ func (s *Server) changeVersion(ctx context.Context, image, version string, comma
 	}
 	_, _, after, _ := s.Mesh.Preview(caller(ctx).Asker(), c)
 	w, err := s.write(ctx, c)
-	if err != nil || after == nil || (w.Entry == 0 && len(w.Changes) == 0) {
-		return w, err
+	if err != nil {
+		return nil, err
+	}
+	if hasChanged := w.Entry != 0 || len(w.Changes) > 0; !hasChanged || after == nil {
+		return w, nil
 	}
 	text := describeVersions(before, after, o.ID, c)
 	if w.Entry == 0 {

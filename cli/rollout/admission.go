@@ -100,7 +100,8 @@ func (r *rollout) overcome(ctx context.Context, obstacles []canary.TurnObstacle)
 // without a repair by hand.
 func (r *rollout) retry(obstacles []canary.TurnObstacle) (found bool) {
 	for _, o := range obstacles {
-		if n := r.byName[o.Node]; n != nil && o.Retry && o.Test == "" && n.tryAgain() {
+		canPass := o.Retry && o.Test == ""
+		if n := r.byName[o.Node]; n != nil && canPass && n.tryAgain() {
 			found = true
 		}
 	}

@@ -61,7 +61,8 @@ func (l *Ledger) serves(c inventory.Canary, group inventory.ID) bool {
 // isStillBroken reports whether a canary serves a group, and has not been healthy since a change has damaged it.
 func (l *Ledger) isStillBroken(c inventory.Canary, group inventory.ID) bool {
 	a := l.attempt(c.Node)
-	return l.serves(c, group) && !c.Failure.NoBoot && a.IsUnsettled() && !a.Healthy.After(c.Since)
+	hasRecovered := !a.IsUnsettled() || a.Healthy.After(c.Since)
+	return l.serves(c, group) && !c.Failure.NoBoot && !hasRecovered
 }
 
 // nameOf returns the present name of a canary, or the last name of a deleted one.

@@ -21,7 +21,8 @@ func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 	if a.Rollout != r.Rollout { // the test of a current node needs no turn
 		hasPassed := result.Outcome == OutcomeHealthy && !result.Restarted
 		hasLostCard := len(common(a.Interfaces, filesync.MissingCards(l.inv, f.ID))) > 0 // which a rollout without a login cannot see
-		if hasPassed && !hasLostCard && !a.Open && a.Failure.Reason != "" {
+		hadFailed := !a.Open && a.Failure.Reason != ""
+		if hadFailed && hasPassed && !hasLostCard {
 			l.forgetBatchFailure(a.Failure.System, f.ID)
 			a.Failure = inventory.Failure{}
 			l.attempts[f.ID] = a

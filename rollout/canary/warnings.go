@@ -162,7 +162,8 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.War
 	var example inventory.Canary
 	list := func(condition func(inventory.Trial, inventory.Canary) bool) string {
 		return canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
-			counts := failsSettings(c) && c.Failure.Group == g.ID && v.ledger.counts(t, c) && !v.hasPassedLater(p.Version, t, c)
+			isOfGroup := failsSettings(c) && c.Failure.Group == g.ID
+			counts := isOfGroup && v.ledger.counts(t, c) && !v.hasPassedLater(p.Version, t, c)
 			isListed := counts && condition(t, c)
 			if isListed {
 				example = c

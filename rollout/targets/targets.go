@@ -49,7 +49,8 @@ func Warnings(_ inventory.Command, before, after *inventory.Inventory) ([]string
 	for _, n := range inventory.ChangedNodes(before, after) {
 		old, existed := before.NodeByID(n.ID)
 		g, _ := after.GroupByID(n.Group)
-		followsGroup := n.Version == nil && (!existed || (old.Version == nil && old.Group == n.Group))
+		hasMoved := existed && (old.Version != nil || old.Group != n.Group)
+		followsGroup := n.Version == nil && !hasMoved
 		if !followsGroup && (!existed || was.Of(old) != is.Of(n)) {
 			text := doubt(after, g, is.Of(n))
 			nodes[text] = append(nodes[text], n.Name)
