@@ -14,6 +14,7 @@ type File struct {
 	Path  string `json:"path" doc:"path on the nodes"`
 	Scope string `json:"scope" doc:"%GROUP, @TAG or NODE; empty for all nodes"`
 	Size  int    `json:"size" doc:"bytes of the decoded content"`
+	Draft bool   `json:"draft,omitempty" doc:"booting nodes do not get the file in this state yet"`
 	inventory.FileSettings
 }
 
@@ -30,7 +31,15 @@ func (c *Client) Files(ctx context.Context, node string) ([]File, error) {
 
 // File returns a stored file. With a node, name is a path, and the result has the content for the node.
 func (c *Client) File(ctx context.Context, name, node string, secrets bool) (File, error) {
-	query := url.Values{"node": {node}}
+	return c.file(ctx, name, url.Values{"node": {node}}, secrets)
+}
+
+// PromotedFile is [Client.File] for the promoted state in place of a draft.
+func (c *Client) PromotedFile(ctx context.Context, name, node string, secrets bool) (File, error) {
+	return c.file(ctx, name, url.Values{"node": {node}, "promoted": {"true"}}, secrets)
+}
+
+func (c *Client) file(ctx context.Context, name string, query url.Values, secrets bool) (File, error) {
 	if secrets {
 		query.Set("secrets", "true")
 	}
@@ -53,8 +62,33 @@ type FileInfo struct {
 	Link     bool   `json:"link" doc:"the file is a symbolic link"`
 }
 
-// SyncNotRecorded begins the warning after a sync whose receipts no head has stored.
-const SyncNotRecorded = "the heads have not recorded the sync, so they still list the nodes as outdated: "
+// FileDraft is the change of a file that booting nodes do not get yet.
+type FileDraft struct {
+	Change
+	Node    string `json:"node,omitempty" doc:"node that has got the draft, and has not passed"`
+	Failure string `json:"failure,omitempty" doc:"why it has failed there; missing while there is no result"`
+}
+
+// FileDrafts lists the drafts. Secret contents are masked.
+func (c *Client) FileDrafts(ctx context.Context) ([]FileDraft, error) {
+	return fetch[[]FileDraft](ctx, c, "GET", "/v1/drafts", nil)
+}
+
+// FilePromotion selects the drafts to promote.
+type FilePromotion struct {
+	Names    []string `json:"names,omitempty" doc:"files, or directories with a final slash; by default all drafts"`
+	Overrule bool     `json:"overrule,omitempty" doc:"also promote the drafts that have failed on a node, or have no result there"`
+}
+
+// PromoteFiles promotes drafts without a canary.
+func (c *Client) PromoteFiles(ctx context.Context, p FilePromotion) (Written, error) {
+	return fetch[Written](ctx, c, "POST", "/v1/drafts/promote", p)
+}
+
+// RecordTrial tells the heads that a node gets drafts, or its result.
+func (c *Client) RecordTrial(ctx context.Context, t filesync.SyncTrial) error {
+	return c.do(ctx, "POST", "/v1/drafts/trials", t, nil)
+}
 
 // RecordSyncs tells the heads which files and accounts a sync has given to nodes.
 func (c *Client) RecordSyncs(ctx context.Context, receipts []filesync.Receipt) error {
@@ -66,9 +100,9 @@ func (c *Client) RecordSurveys(ctx context.Context, surveys []filesync.Survey) e
 	return c.do(ctx, "POST", "/v1/surveys", surveys, nil)
 }
 
-// Setups returns the files and accounts of the selected nodes.
-func (c *Client) Setups(ctx context.Context, nodes string) (filesync.Setups, error) {
-	return fetch[filesync.Setups](ctx, c, "GET", p("/v1/nodes/%s/setup", nodes), nil)
+// Setups returns the files and accounts of the selected nodes: see [filesync.Heads].
+func (c *Client) Setups(ctx context.Context, nodes, drafts string) (filesync.Setups, error) {
+	return fetch[filesync.Setups](ctx, c, "GET", p("/v1/nodes/%s/setup", nodes)+"?drafts="+drafts, nil)
 }
 
 // Sync makes the head give the selected nodes their files and accounts. The first event lists the nodes.

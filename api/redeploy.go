@@ -36,6 +36,7 @@ type Deployment struct {
 	HostKeys   []string         `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
 	ImageKeys  bool             `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage"`
 	Standing   *canary.Standing `json:"standing,omitempty" doc:"results of earlier rollouts"`
+	Check      string           `json:"check,omitempty" doc:"of the group"`
 	IsAdmin    bool             `json:"admin,omitempty" doc:"the caller may try a draft"`
 
 	Interfaces *filesync.Interfaces `json:"interfaces,omitempty" doc:"to compare with those of the node; missing if there is nothing to compare"`

@@ -81,6 +81,8 @@ type ClusterStatus struct {
 
 	Settings []SettingsStatus `json:"settings,omitempty" doc:"nodes that are not known to have their present settings"`
 
+	FileDrafts []string `json:"file_drafts,omitempty" doc:"files with a change that booting nodes do not get yet"`
+
 	Rollouts []RolloutStatus `json:"rollouts,omitempty" doc:"running rollouts"`
 
 	Maintenance map[string][]string `json:"maintenance,omitempty" doc:"nodes in maintenance, by the reason. They appear in no other list except armed"`
@@ -94,15 +96,18 @@ type SettingsStatus struct {
 
 // NodeProblem is a problem of one or more nodes.
 type NodeProblem struct {
-	Kind   string   `json:"kind" enum:"failed,looping,stalled,down,incomplete" doc:"state of the nodes; incomplete: the boot continued after an error"`
+	Kind   string   `json:"kind" enum:"failed,looping,stalled,down,no-ssh,incomplete" doc:"state of the nodes; no-ssh: they are up, but have lost their SSH server in a boot; incomplete: the boot continued after an error"`
 	Code   string   `json:"code,omitempty" doc:"for incomplete: the part of the node that has the problem, such as file or bmc"`
 	Stage  string   `json:"stage" doc:"last reported stage; empty for looping and down"`
 	Reason string   `json:"reason" doc:"description in one line; if the descriptions of the nodes differ only in numbers, the description of the first node"`
 	Nodes  []string `json:"nodes" doc:"names of the nodes"`
 }
 
-// ProblemIncomplete is the kind of a NodeProblem that did not stop the boot. The remaining kinds are states of nodes.
-const ProblemIncomplete = "incomplete"
+// The kinds of a NodeProblem that are no states of nodes.
+const (
+	ProblemNoSSH      = "no-ssh"
+	ProblemIncomplete = "incomplete" // did not stop the boot
+)
 
 // DutyStatus is a duty of exactly one head.
 type DutyStatus struct {
@@ -191,7 +196,7 @@ func (c *NodeCounts) Counter(nodeState string) *int {
 	return nil
 }
 
-// IsProblem reports whether a node in a state needs attention.
-func IsProblem(nodeState string) bool {
-	return slices.Contains([]string{state.Failed, state.Looping, state.Stalled, state.Down}, nodeState)
+// IsProblem reports whether a node needs attention.
+func IsProblem(s state.NodeState) bool {
+	return s.NoSSH || slices.Contains([]string{state.Failed, state.Looping, state.Stalled, state.Down}, s.State)
 }

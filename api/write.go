@@ -15,7 +15,8 @@ type Written struct {
 	Undoable bool     `json:"undoable,omitempty" doc:"an undo of the entry can revert the change"`
 	Warnings []string `json:"warnings,omitempty" doc:"side effects beyond the request, for example the loss of a node's MAC address"`
 	// Sync is no part of Notice, because Ansible turns notices into warnings.
-	Sync string `json:"sync,omitempty" doc:"selection with the running nodes whose files or accounts the change affects; missing after a dry run"`
+	Sync  string `json:"sync,omitempty" doc:"selection with the running nodes whose files or accounts the change affects; missing after a dry run"`
+	Draft bool   `json:"draft,omitempty" doc:"the change has made drafts of files, which booting nodes do not get yet"`
 }
 
 // Change is an object before and after a change. Both have the fields of documents (luna export), except for heads

@@ -80,7 +80,7 @@ func hasOlderInstaller(v *inventory.ImageVersion) bool {
 
 // setup returns the files and the accounts of a node, or nil. They can be secret, so only the plan for an installer has them.
 func (h *Handler) setup(inv *inventory.Inventory, n *inventory.Node) *plan.Setup {
-	if !templates.Needed(inv, n) {
+	if inv = inv.Trying(inv.HeldFiles(n)); !templates.Needed(inv, n) {
 		return nil
 	}
 	setup, problems := h.setups.For(inv).Setup(n)

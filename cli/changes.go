@@ -37,8 +37,11 @@ func (s *session) tellChanges() {
 	}
 }
 
-// tellSync prints one hint if the command has changed files or accounts of running nodes.
+// tellSync says what remains to be done if the command has changed files or accounts.
 func (s *session) tellSync() {
+	if slices.ContainsFunc(s.wrote, func(w api.Written) bool { return w.Draft }) {
+		notices(s, []string{"this is a draft: booting nodes get it after a sync, or after `luna file promote`"})
+	}
 	var selections []string
 	for _, w := range s.wrote {
 		if w.Sync != "" && !slices.Contains(selections, w.Sync) {
@@ -67,14 +70,15 @@ func (s *session) changeID(ctx context.Context) (uint64, error) {
 		}
 		return id, nil
 	}
+	isCaused := func(e api.Entry) bool { return !e.Automatic && e.Verb != inventory.PromotedByCanary } // after a sync, people mean their edit
 	entries, err := s.Log(ctx, "", "", 1)
-	if err == nil && len(entries) > 0 && entries[0].Automatic {
+	if err == nil && len(entries) > 0 && !isCaused(entries[0]) {
 		entries, err = s.Log(ctx, "", "", 0)
 	}
 	if err != nil {
 		return 0, err
 	}
-	i := slices.IndexFunc(entries, func(e api.Entry) bool { return !e.Automatic })
+	i := slices.IndexFunc(entries, isCaused)
 	if i < 0 {
 		return 0, refusef("log", "", "the log has no change yet that a person has made")
 	}

@@ -27,7 +27,7 @@ func fileCommand(a *app) *cobra.Command {
 	rename := renameCommand(a, "file")
 	rename.Short, rename.Example = "Change the path or the scope of a file", "  luna file rename /etc/motd %compute:/etc/motd"
 	return noun("file", "Manage files that nodes get in addition to their osimage", "  luna file add /etc/motd ./motd\n  luna file show /etc/motd --node node001",
-		fileList(a), fileShow(a), fileAdd(a), fileSet(a), fileEdit(a), getCommand(a, "file"), fileDelete(a), rename)
+		fileList(a), fileShow(a), fileAdd(a), fileSet(a), fileEdit(a), getCommand(a, "file"), fileDelete(a), rename, fileDiff(a), filePromote(a))
 }
 
 // fileScope has the options that select the nodes of a file.
@@ -78,7 +78,11 @@ func fileList(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return out.print(s.stdout(), nonNil(files), func() *view.Table { return view.FileList(files) })
+			drafts, err := s.FileDrafts(ctx)
+			if err != nil && !errors.Is(err, inventory.ErrNotFound) { // heads of 2.2.0 have no drafts
+				return err
+			}
+			return out.print(s.stdout(), nonNil(files), func() *view.Table { return view.FileList(files, drafts, name == "") })
 		}),
 	}
 	c.Flags().StringVar(&node, "node", "", "only the files that this node gets")
@@ -89,13 +93,15 @@ func fileList(a *app) *cobra.Command {
 func fileShow(a *app) *cobra.Command {
 	var out output
 	var scope fileScope
+	var promoted bool
 	c := &cobra.Command{
 		Use:         "show PATH",
 		Annotations: arguments("file"),
 		Short:       "Print the content of a file",
 		Long: `Print the content of a file. With --node, the command prints what the node gets at this
 path: the most specific file, and for a template the result. With -o json or -o yaml, the
-command prints all fields. The content of a secret file needs the role admin.
+command prints all fields. The content of a secret file needs the role admin. The command
+shows a draft, unless you add --promoted.
 ` + aboutScopes,
 		Example: "  luna file show /etc/hosts\n  luna file show /etc/hosts --node node001",
 		Args:    oneArgument("PATH"),
@@ -112,7 +118,11 @@ command prints all fields. The content of a secret file needs the role admin.
 			if err != nil {
 				return err
 			}
-			f, err := unlessDenied(func(secrets bool) (api.File, error) { return s.File(ctx, name, node, secrets) })
+			get := s.File
+			if promoted {
+				get = s.PromotedFile
+			}
+			f, err := unlessDenied(func(secrets bool) (api.File, error) { return get(ctx, name, node, secrets) })
 			if err != nil {
 				return explainFile(ctx, s, err)
 			}
@@ -120,6 +130,7 @@ command prints all fields. The content of a secret file needs the role admin.
 		}),
 	}
 	scope.declare(c, "print the result for this node")
+	c.Flags().BoolVar(&promoted, "promoted", false, "print what booting nodes get, and not a draft")
 	out.show(c)
 	return c
 }
@@ -170,9 +181,10 @@ func fileAdd(a *app) *cobra.Command {
 		Use:         "add PATH [SOURCE] [KEY=VALUE...]",
 		Annotations: arguments(takesNothing, takesFile),
 		Short:       "Add a file, or all files of a directory",
-		Long: `Add a file, or all files of a directory. Nodes get the files at their next boot, or from
-luna node sync. PATH is the path on the nodes. SOURCE is a file or a directory on this
-machine, or - for stdin. Without SOURCE, the command reads PATH on this machine.
+		Long: `Add a file, or all files of a directory. PATH is the path on the nodes. SOURCE is a file
+or a directory on this machine, or - for stdin. Without SOURCE, the command reads PATH on
+this machine. Once a node of a group has come up, each change of the group's files is a
+draft, which booting nodes get only after luna node sync or luna file promote.
 
 The owner and the mode are those of the source, but the files of a personal working copy
 belong to root. A file that not all users can reach and read stays closed, and is secret.
@@ -311,7 +323,8 @@ func fileDelete(a *app) *cobra.Command {
 		Annotations: arguments("file"),
 		Short:       "Delete a file, or all files of a directory",
 		Long: `Delete a file. If PATH ends with a slash, the command deletes all files of the scope below
-PATH. Nodes lose the files at their next boot, or with luna node sync.
+PATH. Like any change of a file, a deletion is a draft until luna node sync or luna file
+promote.
 ` + aboutScopes,
 		Example: "  luna file delete /etc/motd\n  luna file delete /etc/sysctl.d/ --group gpu",
 		Args:    oneArgument("PATH"),

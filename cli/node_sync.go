@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/clustervision/luna/cli/terminal"
 	"github.com/clustervision/luna/cli/view"
 	"github.com/clustervision/luna/internal/plural"
+	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/filesync"
 )
@@ -27,7 +29,12 @@ func nodeSync(a *app) *cobra.Command {
 		Short: "Give running nodes their files and accounts, over SSH",
 		Long: `Give the nodes in NAME the files and accounts that they would get at their next boot.
 Files and accounts that were deleted in Luna disappear. Each file is replaced in one
-step. Then the reload commands of the changed files run.
+step. Then the reload commands of the changed files run, and the check of the group.
+
+One node tries the drafts of files first. They are promoted, and the other nodes get them,
+if its reload commands, its units, the check and a new login work. Otherwise that node gets
+its old files back, and later syncs skip the failed drafts until these change. With the role
+operator, the head connects to the nodes, and tries no draft.
 
 The command logs in as root with the keys of ssh-agent and ~/.ssh/id_*. It accepts only
 the host keys that Luna derives. For nodes with the host keys of their osimage, it reads
@@ -66,6 +73,8 @@ does not exist.
 	f.StringVar(&o.knownHosts, "known-hosts", "", "file with further host keys that are accepted for all nodes")
 	f.BoolVar(&o.onHead, "on-head", false, "let the head connect to the nodes, with the SSH keys of its root")
 	f.BoolVar(&o.AllowLockout, "allow-lockout", false, "also make the changes after which the SSH key of this sync cannot log in")
+	f.BoolVar(&o.Promoted, "promoted", false, "try no draft of a file")
+	f.BoolVar(&o.Overrule, "overrule", false, "also try the drafts that have failed, or have no result on another node")
 	f.IntVar(&o.Port, "port", filesync.DefaultPort, "port of sshd on the nodes")
 	f.IntVarP(&o.Parallel, "parallel", "w", filesync.DefaultParallel, "maximum number of concurrent connections to nodes")
 	c.MarkFlagsMutuallyExclusive("on-head", "identity")
@@ -126,12 +135,19 @@ func (o *syncing) run(ctx context.Context, s *session) error {
 
 // sync syncs the nodes from this machine or from the head, with the events of api.Client.Sync.
 func (o *syncing) sync(ctx context.Context, s *session, progress func(api.JobEvent)) error {
-	if o.onHead {
+	onHead := func() error {
 		head := s.within(0) // the head limits the time of each node
 		head.DryRun = false // SyncRequest has its own DryRun
 		return head.Sync(ctx, s.name, o.SyncRequest, progress)
 	}
-	setups, err := s.within(max(o.Timeout, filesync.DefaultTimeout)).Setups(ctx, s.name)
+	if o.onHead {
+		return onHead()
+	}
+	heads := s.within(max(o.Timeout, filesync.DefaultTimeout))
+	setups, err := heads.Setups(ctx, s.name, o.Drafts())
+	if errors.Is(err, inventory.ErrDenied) && o.keys == nil && o.knownHosts == "" { // an operator may not see the secrets
+		return onHead()
+	}
 	if err != nil {
 		return err
 	}
@@ -143,12 +159,10 @@ func (o *syncing) sync(ctx context.Context, s *session, progress func(api.JobEve
 	for _, n := range setups.Nodes {
 		progress(api.JobEvent{Nodes: []string{n.Name}})
 	}
-	for _, text := range setups.Warnings {
-		progress(api.JobEvent{Message: text})
+	syncer := filesync.Syncer{
+		Heads: heads, Login: login, Request: o.SyncRequest,
+		Done: func(r filesync.SyncResult) { progress(api.JobEvent{Sync: &r}) },
+		Warn: func(text string) { progress(api.JobEvent{Message: text}) },
 	}
-	done := func(r filesync.SyncResult) { progress(api.JobEvent{Sync: &r}) }
-	if err := filesync.RunRecorded(ctx, setups, login, o.SyncRequest, s, done); err != nil {
-		progress(api.JobEvent{Message: api.SyncNotRecorded + err.Error()})
-	}
-	return nil
+	return syncer.Sync(ctx, s.name, setups)
 }

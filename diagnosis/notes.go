@@ -59,8 +59,10 @@ func Notes(f Facts) (notes []api.Finding) {
 		n, exists := f.Inventory.Node(s.Name)
 		isAsked := (f.Selected == nil || isSelected[s.Name]) && s.Maintenance == ""
 		runs := s.State == state.Up || state.MayRun(s)
-		if exists && isAsked && runs && !s.Outdated {
-			need := settings.Need(n)
+		if !exists || !isAsked || !runs || s.Outdated {
+			continue
+		}
+		for _, need := range settings.Needs(n) {
 			isSkipped := need == outdated.Unknown && f.Inventory.BootsLocally(n) // by the advised redeployment
 			isRefused := need == outdated.Restart && slices.ContainsFunc(trials.WarningsOf(n), hasFailed)
 			if !isSkipped && !isRefused {
@@ -78,7 +80,7 @@ func Notes(f Facts) (notes []api.Finding) {
 		advice := m.values.Remedies(note.remedies)
 		notes = append(notes, api.Finding{
 			Rule: note.rule, Note: true, Nodes: nodes, Others: []string{}, State: state.Up, Problem: note.problem, Cause: note.cause,
-			Evidence: changedSince(f, nodes[0]), Remedies: published(site.withErasures(advice, nodes)),
+			Evidence: changedSince(f, nodes[0], note.need), Remedies: published(site.withErasures(advice, nodes)),
 		})
 	}
 	notes = slices.Concat(notes, maintenanceNotes(f), site.oldAddressNotes(), site.failedChangeNotes(), cardNotes(f), netbootNotes(f), site.erasureNotes())
@@ -104,14 +106,18 @@ func maintenanceNotes(f Facts) (notes []api.Finding) {
 	return notes
 }
 
-// changedSince names the changes since the installation of a node that have altered what it would get.
-func changedSince(f Facts, name string) []string {
+// changedSince names the changes since the installation of a node that have caused a need.
+func changedSince(f Facts, name string, need outdated.Need) []string {
 	n, _ := f.Inventory.Node(name)
 	sent, isKnown := state.SentTo(n, state.StatusOf(f.Inventory, n))
 	if !isKnown {
 		return []string{}
 	}
-	changed := outdated.Names(f.Inventory, n, sent.At, f.Now, outdated.Boot, outdated.Files, outdated.Accounts)
+	parts := []string{outdated.Boot}
+	if need == outdated.Sync {
+		parts = []string{outdated.Files, outdated.Accounts}
+	}
+	changed := outdated.Names(f.Inventory, n, sent.At, f.Now, parts...)
 	if len(changed) == 0 {
 		return []string{}
 	}

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -33,21 +32,9 @@ func renameInAccounts(tx *inventory.Tx, old *inventory.Account, name string) {
 
 // renameInOwners gives the owners of files the new name of an account.
 func renameInOwners(tx *inventory.Tx, old *inventory.Account, name string) {
-	ids := []*int{old.UID, old.GID}
 	for _, f := range slices.Collect(tx.Files()) {
-		if f.Owner == nil {
-			continue
-		}
-		parts := strings.SplitN(*f.Owner, ":", len(ids))
-		for i, part := range parts {
-			if part == old.Name && ids[i] != nil {
-				parts[i] = name
-			}
-		}
-		if owner := strings.Join(parts, ":"); owner != *f.Owner {
-			changed := *f
-			changed.Owner = &owner
-			tx.Put(&changed)
+		if changed := f.WithOwnerRenamed(old, name); changed != f {
+			tx.Put(changed)
 		}
 	}
 }

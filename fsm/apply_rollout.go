@@ -30,5 +30,8 @@ func recordRollout(tx *inventory.Tx, c inventory.RecordRollout) error {
 	for _, r := range c.Rollbacks {
 		rollBackGroup(tx, r)
 	}
+	if c.Files != nil {
+		return tx.RecordTrials(*c.Files)
+	}
 	return nil
 }

@@ -37,6 +37,12 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 	for _, r := range c.Cards {
 		recordCards(tx, r)
 	}
+	for _, r := range c.SSH {
+		if s := tx.StoredStatus(r.Node); s.Stage != "" && s.Time.Equal(r.Reported) {
+			s.SSH = r.SSHStatus
+			tx.Put(&s)
+		}
+	}
 	for _, s := range c.Sightings {
 		recordSighting(tx, s)
 	}
@@ -66,6 +72,7 @@ func recordReport(tx *inventory.Tx, n *inventory.Node, s inventory.NodeStatus) {
 	tx.Put(&status)
 	learnFromStatus(tx, n, stored, s.Status)
 	if s.Stage == plan.StageSuccess && !s.Failed && !predates(tx, formatGroupVersions) {
+		tx.MarkGroupInUse(n.Group)
 		if v, exists := tx.Version(history.Version(n, &status)); exists && !v.InUse {
 			markInUse(tx, v.Image)
 		}

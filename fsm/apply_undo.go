@@ -42,6 +42,12 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 	added := map[any]bool{}              // the objects in current that the entry added
 	dropsSelection := false
 	for _, change := range e.Changes {
+		if change.IsPromotion() {
+			if !tx.UndoPromotion(change) {
+				return refuse("entry %d cannot be undone: nodes get another state of file '%s' by now: undo that first, or change it by hand", c.Entry, change.Name)
+			}
+			continue
+		}
 		before, after, ok := change.Objects()
 		if !ok {
 			return refuse("entry %d (%s of %s '%s') cannot be undone%s", c.Entry, e.Verb, change.Object, change.Name, insteadOfUndo(tx, e))
@@ -147,7 +153,7 @@ func changedSince(tx *inventory.Tx, e *inventory.Entry, object string, id invent
 		switch {
 		case later.ID <= e.ID:
 			return nil
-		case slices.ContainsFunc(later.Changes, func(c inventory.Change) bool { return c.Object == object && c.ID == id }):
+		case slices.ContainsFunc(later.Changes, func(c inventory.Change) bool { return c.Object == object && c.ID == id && !c.IsPromotion() }):
 			return later
 		}
 	}

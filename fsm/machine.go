@@ -126,6 +126,9 @@ func follow(tx *inventory.Tx, e inventory.Envelope, index uint64) error {
 	} else {
 		followPromotions(tx)
 	}
+	if !predates(tx, formatFileDrafts) {
+		tx.FollowFiles()
+	}
 	followUploads(tx)
 	return nil
 }

@@ -28,6 +28,7 @@ const (
 
 	formatLateReports   = 12                            // a node stays off after a report from before it was switched off
 	formatGroupVersions = inventory.FormatGroupVersions // each group stores its version
+	formatFileDrafts    = inventory.FormatFileDrafts    // a change of a file is a draft once a node has come up
 )
 
 // predates reports whether a command is from before a format.

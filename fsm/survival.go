@@ -54,6 +54,7 @@ var statusFields = map[string]event{
 	"Shutdown":       restoration,
 	"Boots":          restoration,
 	"Netboot":        restoration | newReport,
+	"SSH":            restoration | newReport,
 	"Restored":       restoration | newReport,
 	// The node may have booted other settings since the backup.
 	"Sent": newReport,
@@ -74,6 +75,7 @@ var nodeTables = []struct {
 	{"attempt", newMachine | restoration, func(tx *inventory.Tx, n *inventory.Node) { tx.ForgetAttempt(n.ID) }},
 	// A failed version stays withheld, whatever becomes of its canary.
 	{"proof", everything, nil},
+	{"staging", everything, nil},
 	// These addresses belong to machines, which may still run.
 	{"used-address", everything, nil},
 	{"lease", everything, nil},

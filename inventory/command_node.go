@@ -18,6 +18,8 @@ type RecordStatus struct {
 	Sightings []Sighting `json:"sightings,omitempty" since:"10"`
 	// Cards has the nodes whose missing network cards have changed.
 	Cards []CardRecord `json:"cards,omitempty" since:"11"`
+	// SSH has the nodes whose SSH servers a head has examined.
+	SSH []SSHRecord `json:"ssh,omitempty" since:"12"`
 }
 
 func (c RecordStatus) Validate() error { return nil }
@@ -28,6 +30,12 @@ type CardRecord struct {
 	Reported time.Time       `json:"reported"` // Status.Time of the boot
 	Problems []string        `json:"problems,omitempty"`
 	Topics   []problem.Topic `json:"topics,omitempty"`
+}
+
+// SSHRecord replaces Status.SSH, unless the node has reported since.
+type SSHRecord struct {
+	Node ID `json:"node"`
+	SSHStatus
 }
 
 // NodeStatus is a Status with the name of the node.

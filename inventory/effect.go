@@ -33,9 +33,11 @@ func Summary(changes []Change, now *Inventory) string {
 		verb    string
 		matches func(Change) bool
 	}{
-		{"deleted", func(c Change) bool { return c.After == nil }},
-		{"created", func(c Change) bool { return c.Before == nil }},
-		{"changed", func(c Change) bool { return c.Before != nil && c.After != nil }},
+		{"deleted", func(c Change) bool { return !c.IsPromotion() && c.After == nil }},
+		{"created", func(c Change) bool { return !c.IsPromotion() && c.Before == nil }},
+		{"changed", func(c Change) bool { return !c.IsPromotion() && c.Before != nil && c.After != nil }},
+		{"promoted", func(c Change) bool { return c.Stage == Promoted }},
+		{"took back the promotion of", func(c Change) bool { return c.Stage == Unpromoted }},
 	} {
 		verb := effect.verb + " "
 		for _, object := range logged {

@@ -23,7 +23,7 @@ import (
 //	9: release 2.0.0; the fields with the tag since:"9"; ssh_keys+ and ssh_keys-; the records of rollouts and of image tests
 //	10: release 2.1.0; the fields with the tag since:"10"; the settings that nodes have booted with; failed and good image versions
 //	11: release 2.2.0; the fields with the tag since:"11"; staged images; the heads keep the versions that were proven last
-//	12: the fields with the tag since:"12"; image versions contain no installer; each group stores its version
+//	12: the fields with the tag since:"12"; image versions contain no installer; each group stores its version; files have drafts
 //
 // A released format never changes. After the release of format 12, a change of a stored field, a command or a rule needs format 13.
 const FormatVersion = 12

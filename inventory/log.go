@@ -38,6 +38,7 @@ type Change struct {
 	Name   string          `json:"name"`   // name after the change; for a deleted object, the last name
 	Before json.RawMessage `json:"before,omitempty"`
 	After  json.RawMessage `json:"after,omitempty"`
+	Stage  string          `json:"stage,omitempty" since:"12"` // for files: see Drafted
 }
 
 // logEntries limits the number of entries in the log. logBytes limits the total size of Changes, in bytes. Beyond
@@ -108,10 +109,11 @@ func (tx *Tx) Changes() []Change {
 		}
 	}
 	for _, m := range all {
+		m, stage := tx.staged(m)
 		if !slices.Contains(logged, m.Table) || m.Table == tVersion && !logsVersion(tx, m, created) {
 			continue
 		}
-		c := Change{Object: m.Table}
+		c := Change{Object: m.Table, Stage: stage}
 		if m.Before != nil {
 			_, c.ID, c.Name = Identify(m.Before)
 			c.Before = tx.Marshal(recorded(m.Before))
@@ -173,15 +175,22 @@ func (tx *Tx) Log(e Envelope) uint64 {
 	return entry.ID
 }
 
+// PromotedByCanary is Entry.Verb for drafts of files that have passed on a node.
+const PromotedByCanary = "promote-tried-files"
+
 // action returns the name of a command for the log, such as "change node" for an Apply that changes nodes.
 func action(c Command) string {
 	if request, ok := c.(ReinstallNodes); ok && request.KeepSystem {
 		return "adopt-disks"
 	}
-	if r, ok := c.(RecordRollout); ok && r.Rollbacks != nil { // it changes no other object
+	_, isTrial := c.(RecordTrials)
+	switch r, isRollout := c.(RecordRollout); { // neither command changes other objects
+	case r.Rollbacks != nil:
 		return Verb(RollBack{})
-	} else if ok {
+	case r.Promotions != nil:
 		return Verb(PromoteVersion{})
+	case isRollout, isTrial:
+		return PromotedByCanary
 	}
 	apply, ok := c.(Apply)
 	if !ok || apply.Mode == ModeApply || apply.Mode == ModeReplace || apply.Mode == ModePrune {

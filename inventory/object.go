@@ -254,6 +254,7 @@ type GroupSettings struct {
 	KernOpts   string  `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage"`
 	SecureBoot *string `json:"secureboot" choices:"grub ipxe" since:"8" doc:"signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE"`
 	Disks      *string `json:"disks" text:"long" since:"8" doc:"disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID, such as [{match: {transport: nvme}, partitions: [{mount: /scratch, filesystem: xfs}]}]"`
+	Check      *string `json:"check" maxLength:"4096" since:"12" doc:"shell command that must succeed on a node after each sync and each redeployment"`
 }
 
 // Default scripts of groups, as in Luna 1.2: a node without a disk. The postscript appends DefaultFstab to /etc/fstab.
@@ -415,6 +416,14 @@ type Status struct {
 	Restored bool `json:"restored,omitempty" since:"10"`
 	// Netboot is the last boot that has used up the selection of a netboot entry. Only the state machine sets this field.
 	Netboot NetbootStart `json:"netboot,omitzero" since:"10"`
+	// SSH is zero until a head has seen an SSH server on the node. Reports do not change it.
+	SSH SSHStatus `json:"ssh,omitzero" since:"12"`
+}
+
+// SSHStatus says whether a node still has its SSH server.
+type SSHStatus struct {
+	Reported time.Time `json:"reported"`      // Status.Time of the boot that a head has examined last
+	Lost     time.Time `json:"lost,omitzero"` // first refusal since the last answer
 }
 
 // Before reports whether s is an earlier report than t of the same boot. Reports through different heads can arrive in the wrong

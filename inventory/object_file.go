@@ -71,6 +71,25 @@ func (f FileSettings) Permissions() uint32 {
 	return 0o644
 }
 
+// WithOwnerRenamed returns the file with the new name of an account as its owner or group, or else f, which may be nil.
+func (f *File) WithOwnerRenamed(old *Account, name string) *File {
+	if f == nil || f.Owner == nil {
+		return f
+	}
+	ids := []*int{old.UID, old.GID}
+	parts := strings.SplitN(*f.Owner, ":", len(ids))
+	for i, part := range parts {
+		if part == old.Name && ids[i] != nil {
+			parts[i] = name
+		}
+	}
+	changed := *f
+	if changed.Owner = new(strings.Join(parts, ":")); *changed.Owner == *f.Owner {
+		return f
+	}
+	return &changed
+}
+
 // SplitFileName returns the parts of the name of a file. The scope is "", %GROUP, @TAG or NODE.
 func SplitFileName(name string) (scope, path string) {
 	if scope, path, ok := strings.Cut(name, ":"); ok && !strings.Contains(scope, "/") {

@@ -98,6 +98,8 @@ type Attempt struct {
 	Upgrades bool `json:"upgrades,omitempty" since:"12"`
 	// Holds reports that the node boots the version of the turn. It ends with the turn or with its rollout.
 	Holds bool `json:"holds,omitempty" since:"11"`
+	// Files are the drafts of files that the node gets while Holds is set.
+	Files []ID `json:"files,omitempty" since:"12"`
 	// Unwell reports that the node was broken or in maintenance before the turn, and that no change had damaged it.
 	Unwell bool `json:"unwell,omitempty" since:"11"`
 
@@ -111,6 +113,8 @@ type Attempt struct {
 	Problems []string `json:"problems,omitempty"`
 	// Interfaces are the configured interfaces that the node had before its first turn since a good result.
 	Interfaces []string `json:"interfaces,omitempty" since:"11"`
+	// FailedUnits are the systemd units that had failed at that time. It is nil if they are unknown.
+	FailedUnits []string `json:"failed_units,omitzero" since:"12"`
 	// Keys is the digest of the SSH keys with which a rollout has last logged in. Only --overrule deletes it.
 	Keys string `json:"keys,omitempty" since:"10"`
 
@@ -162,6 +166,8 @@ type RecordRollout struct {
 	// Promotions has the drafts whose canaries have returned, and Rollbacks the promoted versions with which too many nodes have failed.
 	Promotions []GroupVersion `json:"promotions,omitempty" since:"11"`
 	Rollbacks  []GroupVersion `json:"rollbacks,omitempty" since:"12"`
+	// Files has the trials of the canaries that get drafts of files.
+	Files *RecordTrials `json:"files,omitempty" since:"12"`
 }
 
 func (c RecordRollout) Validate() error { return nil }

@@ -134,6 +134,8 @@ func setupIndexes() []*index {
 			"id":   {func(o *File) []byte { return idKey(o.ID) }},
 			"name": {func(o *File) []byte { return nameKey(o.Name) }},
 		}),
+		table(tPromoted, map[string]indexer[PromotedFile]{"id": {func(o *PromotedFile) []byte { return o.place().key() }}}),
+		table(tStaging, map[string]indexer[Staging]{"id": {func(*Staging) []byte { return nameKey("general") }}}),
 	)
 }
 

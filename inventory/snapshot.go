@@ -24,7 +24,7 @@ const snapshotFormat = "luna-inventory"
 var tableOrder = []string{
 	tSequence, tCluster, tNetwork, tOSImage, tVersion, tBMCSetup, tGroup, tSwitch, tOtherDev, tNode, tStatus, tHead, tCredential, tInvite,
 	tLease, tRetired, tDeleted, tBMC, tOwner, tLog, tReceipt, tAccount, tFile, tHardware, tRedfish, tProof, tAttempt, tTest, tUsed,
-	tNetboot, tUpload,
+	tNetboot, tUpload, tPromoted, tStaging,
 }
 
 // tables maps the names of the tables to the types of their objects.
@@ -38,6 +38,7 @@ var tables = map[string]reflect.Type{
 	tAccount: reflect.TypeFor[Account](), tFile: reflect.TypeFor[File](), tHardware: reflect.TypeFor[HardwareRecord](), tRedfish: reflect.TypeFor[RedfishState](),
 	tProof: reflect.TypeFor[Proof](), tAttempt: reflect.TypeFor[Attempt](), tTest: reflect.TypeFor[TestRecord](),
 	tUsed: reflect.TypeFor[UsedAddress](), tNetboot: reflect.TypeFor[Netboot](), tUpload: reflect.TypeFor[Upload](),
+	tPromoted: reflect.TypeFor[PromotedFile](), tStaging: reflect.TypeFor[Staging](),
 }
 
 // tableNames maps the types of objects to the names of their tables.

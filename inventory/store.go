@@ -43,6 +43,8 @@ const (
 	tUsed       = "used-address"
 	tNetboot    = "netboot"
 	tUpload     = "upload"
+	tPromoted   = "promoted-file"
+	tStaging    = "staging"
 )
 
 // Receipt stores the result of a command by the ID of the request. A sender repeats a command if the answer was
@@ -77,6 +79,8 @@ type Inventory struct {
 	// taken caches the result of the search for free addresses, by network: no address below the value is free.
 	// Entries can be missing.
 	taken map[ID]netip.Addr
+
+	promoted *promotedView // nil in a Tx
 }
 
 // Empty returns the state before the first command.
@@ -92,6 +96,7 @@ type Tx struct {
 func (inv *Inventory) Begin() *Tx {
 	tx := &Tx{*inv, inv}
 	tx.store, tx.taken = inv.open(), map[ID]netip.Addr{}
+	tx.promoted = nil
 	tx.keepCacheOfFormat1()
 	return tx
 }
@@ -110,6 +115,7 @@ func (tx *Tx) Commit(index uint64) *Inventory {
 	updateTraits(tx, nodes)
 	tx.addToJournal(nodes)
 	tx.size = sizeAfter(tx, changes)
+	tx.promoted = promotedViewAfter(tx)
 	tx.Abort()
 	next := tx.Inventory
 	next.Index = index

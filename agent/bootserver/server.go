@@ -101,6 +101,7 @@ func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 	all, ctx := errgroup.WithContext(ctx)
 	all.Go(func() error { return s.http(ctx, l, s.counted(h)) })
 	all.Go(func() error { return observe.Ping(ctx, s.mesh, s.reports.up) })
+	all.Go(func() error { return observe.WatchSSH(ctx, s.mesh) })
 	all.Go(func() error { return observe.PingNewAddresses(ctx, s.mesh, s.sightings.addAnswer) })
 	all.Go(func() error { return s.sightings.run(ctx) })
 	all.Go(func() error { return s.reports.stages.Run(ctx, s.mesh.Log, s.reports.store) })

@@ -223,12 +223,13 @@ const probeFile = "/etc/luna-test"
 
 // checkSync syncs the node with one more file. Each other change shows that the start has changed a file of the site.
 func (r *run) checkSync(ctx context.Context, sh *shell) api.TestCheck {
-	setups, err := filesync.Collect(r.head.view(), []*inventory.Node{r.node})
+	setups, err := filesync.Collect(r.head.view(), []*inventory.Node{r.node}, func(*inventory.Node) []inventory.FileDraft { return nil })
 	if err != nil {
 		return failed("sync", err.Error())
 	}
 	n := &setups.Nodes[0]
 	n.HostKeys, n.ImageKeys = []string{sh.hostKey}, false
+	n.Check = "" // may need the servers of the site
 	n.Files = append(n.Files, len(setups.Files))
 	setups.Files = append(setups.Files, filesync.SetupFile{Path: probeFile, Content: []byte(r.prefix + "sync\n"), Owner: "root", Mode: 0o644})
 	slices.SortFunc(n.Files, func(a, b int) int { return strings.Compare(setups.Files[a].Path, setups.Files[b].Path) })

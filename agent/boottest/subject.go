@@ -5,6 +5,7 @@ import (
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
+	"github.com/clustervision/luna/rollout/drafts"
 	"github.com/clustervision/luna/rollout/outdated"
 )
 
@@ -84,5 +85,5 @@ func (s subject) key(inv *inventory.Inventory) string {
 	if n == nil {
 		n = &inventory.Node{Name: ownName, Group: s.group.ID, NodeSettings: inventory.DefaultNodeSettings}
 	}
-	return outdated.Of(inv).Shared(n)
+	return outdated.Trying(inv, drafts.IDs(inv.FileDrafts())).Shared(n) // a test gets the drafts of files
 }

@@ -80,7 +80,7 @@ func (d *Draft) Lacks(name, reason string) {
 // NodesOf returns the nodes with details: the selected nodes, or without a selection the nodes with a problem.
 func (d *Draft) NodesOf(states []state.NodeState, selected bool) (names []string) {
 	for _, s := range states {
-		if selected || api.IsProblem(s.State) || s.Incomplete != "" {
+		if selected || api.IsProblem(s) || s.Incomplete != "" {
 			names = append(names, s.Name)
 		}
 	}

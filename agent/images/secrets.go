@@ -13,9 +13,20 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
+// allFiles returns the files, and the promoted states of those with a draft.
+func allFiles(inv *inventory.Inventory) []*inventory.File {
+	all := slices.Collect(inv.Files())
+	for _, d := range inv.FileDrafts() {
+		if d.Promoted != nil {
+			all = append(all, d.Promoted)
+		}
+	}
+	return all
+}
+
 // secretPaths returns the paths of all secret files. Every node of an osimage can read its files, so a grab must not copy a secret.
 func secretPaths(inv *inventory.Inventory) (paths []string) {
-	for f := range inv.Files() {
+	for _, f := range allFiles(inv) {
 		if _, path := inventory.SplitFileName(f.Name); f.Secret {
 			paths = append(paths, path)
 		}
@@ -27,7 +38,7 @@ func secretPaths(inv *inventory.Inventory) (paths []string) {
 // secretFiles returns the secret files, and the earlier ones in the log. An earlier content does not count if it was public later.
 func secretFiles(inv *inventory.Inventory) (files []inventory.File) {
 	public := map[string]bool{}
-	for f := range inv.Files() {
+	for _, f := range allFiles(inv) {
 		if f.Secret {
 			files = append(files, *f)
 		} else {

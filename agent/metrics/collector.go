@@ -21,7 +21,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 
 var (
 	clusterNodes       = describe("cluster_nodes", "Number of nodes in each state. Nodes in maintenance count only for the state maintenance.", "state")
-	clusterNodeProblem = describe("cluster_node_problem", "1 for each node that failed, loops, stalled or is down, with the last reported stage. At most 100 nodes.", "node", "state", "stage")
+	clusterNodeProblem = describe("cluster_node_problem", "1 for each node that failed, loops, stalled, is down or has lost its SSH server (no-ssh), with the last reported stage. At most 100 nodes.", "node", "state", "stage")
 	clusterCopies      = describe("cluster_osimage_copies", "Number of live heads with the newest version of the osimage.", "osimage")
 	clusterVersions    = describe("cluster_osimage_versions", "Number of versions of the osimage. 0: the osimage is not built.", "osimage")
 	clusterRequired    = describe("cluster_osimage_required_copies", "Number of heads that must have a version before nodes boot it.", "osimage")

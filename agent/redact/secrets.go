@@ -25,7 +25,7 @@ var secretFields = map[string]kind{
 	"password": password, "initial_password": password, "bmc_password": password, "factory_password": password,
 	"read": password, "rw": password, "snmp_auth": password, "snmp_priv": password,
 	"gossip_key": password, "boot_key": password, "previous_boot_key": password, "identity_key": password, "bmc_key": password,
-	"ca_key": prose, "prescript": prose, "partscript": prose, "postscript": prose, "reload": prose, "console_command": prose,
+	"ca_key": prose, "prescript": prose, "partscript": prose, "postscript": prose, "reload": prose, "check": prose, "console_command": prose,
 	"script": prose, "vars": prose, "params": prose, "include": prose, "rev_include": prose,
 	"kernopts": options, "disks": layout, "content": content,
 }
@@ -44,6 +44,9 @@ func eachObject(inv *inventory.Inventory, visit func(any)) {
 		for o := range inv.All(object) {
 			visit(o)
 		}
+	}
+	for f := range inv.Promoted().Files() {
+		visit(f)
 	}
 	for entry := range inv.Entries() {
 		for _, change := range entry.Changes {

@@ -50,6 +50,7 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node, d
 		d := api.Deployment{
 			State: state.NodeState{Name: n.Name}, LocalBoot: inv.BootsLocally(n), Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
 			MACs: ssh.MACs, Hostname: ssh.Hostname, Address: ssh.Address, HostKeys: ssh.HostKeys, ImageKeys: ssh.ImageKeys, Interfaces: ssh.Interfaces,
+			Check: ssh.Check,
 		}
 		if _, wanted := filesync.WantedAddress(inv, n); wanted != ssh.Address && !d.LocalBoot {
 			d.Address, d.OldAddress = wanted, ssh.Address
@@ -128,31 +129,4 @@ func (s *Steps) RecordRestart(ctx context.Context, n *inventory.Node, r api.Rest
 		return nil
 	}
 	return s.mesh.Do(ctx, s.mesh.Self(), inventory.RecordStatus{Statuses: records})
-}
-
-// RecordSyncs implements [filesync.Recorder].
-func (s *Steps) RecordSyncs(ctx context.Context, receipts []filesync.Receipt) error {
-	inv := s.mesh.View()
-	var c inventory.RecordStatus
-	for _, r := range receipts {
-		if n, exists := inv.Node(r.Node); exists {
-			c.Sent = append(c.Sent, inventory.SentRecord{Node: n.ID, Part: inventory.SentSync, Boot: r.Boot, Files: r.Files})
-		}
-	}
-	return s.mesh.Do(ctx, s.mesh.Self(), c)
-}
-
-// RecordSurveys stores the missing cards as problems of the present boots, if they have changed.
-func (s *Steps) RecordSurveys(ctx context.Context, surveys []filesync.Survey) error {
-	inv := s.mesh.View()
-	var c inventory.RecordStatus
-	for _, survey := range surveys {
-		if r, isNews := filesync.RecordOf(inv, survey); isNews {
-			c.Cards = append(c.Cards, r)
-		}
-	}
-	if c.Cards == nil {
-		return nil
-	}
-	return s.mesh.Do(ctx, s.mesh.Self(), c)
 }

@@ -45,7 +45,7 @@ func countProgress(g *api.GroupProgress, s state.NodeState, target string, now t
 	}
 	switch {
 	case s.Maintenance != "":
-	case api.IsProblem(s.State):
+	case api.IsProblem(s):
 		g.Problems++
 	case s.State == state.Booting || isStarting(s, now):
 		g.Booting++
@@ -63,7 +63,7 @@ func nodeOverviewOf(inv *inventory.Inventory, n *inventory.Node) api.NodeOvervie
 		o.Hardware = hardware.Facts(record.Hardware)
 		o.Comparison = hardware.Compare(inv, []*inventory.Node{n})
 	}
-	for _, f := range templates.FilesOf(inv, n) {
+	for _, f := range templates.FilesOf(inv.Promoted(), n) {
 		o.Files = append(o.Files, fileInfoOf(f))
 	}
 	return o

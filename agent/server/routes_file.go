@@ -11,11 +11,12 @@ import (
 	"github.com/clustervision/luna/node/templates"
 )
 
-func fileOf(f *inventory.File) api.File {
+func fileOf(inv *inventory.Inventory, f *inventory.File) api.File {
 	out := api.File{Name: f.Name, FileSettings: f.FileSettings}
 	out.Scope, out.Path = inventory.SplitFileName(f.Name)
 	content, _ := f.Bytes() // a stored content is valid
 	out.Size = len(content)
+	_, out.Draft = inv.FileDraft(f.Name)
 	return out
 }
 
@@ -35,19 +36,26 @@ func (s *Server) fileRoutes() {
 		SecretsQuery
 	},
 	) ([]api.File, error) {
-		files, _, err := filesFor(s.Mesh.View(), in.Node)
-		return collect(slices.Values(files), func(f *inventory.File) api.File { return hiddenFile(ctx, fileOf(f), in.Secrets) }), err
+		inv := s.Mesh.View()
+		files, _, err := filesFor(inv, in.Node)
+		return collect(slices.Values(files), func(f *inventory.File) api.File { return hiddenFile(ctx, fileOf(inv, f), in.Secrets) }), err
 	})
 	on(s, api.RoleReader, "GET", "/v1/files/{name}", "Show one file", func(ctx context.Context, in *struct {
-		Name string `path:"name" doc:"name of the file, with %2F for each slash"`
-		Node string `query:"node" doc:"the name is a path: show the file that this node gets there, with the rendered content"`
+		Name     string `path:"name" doc:"name of the file, with %2F for each slash"`
+		Node     string `query:"node" doc:"the name is a path: show the file that this node gets there, with the rendered content"`
+		Promoted bool   `query:"promoted" doc:"show the promoted state in place of a draft"`
 		SecretsQuery
 	},
 	) (api.File, error) {
-		f, err := findFile(s.Mesh.View(), &s.renderers, in.Name, in.Node)
+		inv := s.Mesh.View()
+		if in.Promoted {
+			inv = inv.Promoted()
+		}
+		f, err := findFile(inv, &s.renderers, in.Name, in.Node)
 		return hiddenFile(ctx, f, in.Secrets), err
 	})
 	writeObjects[inventory.FileSettings](s, "file", api.RoleAdmin)
+	s.draftRoutes()
 }
 
 // hiddenFile returns a file with a masked content, if the file is secret and the caller gets no secrets.
@@ -100,7 +108,7 @@ func findFile(inv *inventory.Inventory, renderers *templates.Cache, name, node s
 		if !ok {
 			return api.File{}, inventory.NotFound("file", name)
 		}
-		return fileOf(f), nil
+		return fileOf(inv, f), nil
 	}
 	files, n, err := filesFor(inv, node)
 	if err != nil {
@@ -114,7 +122,7 @@ func findFile(inv *inventory.Inventory, renderers *templates.Cache, name, node s
 		if err != nil {
 			return api.File{}, inventory.Errorf(inventory.KindRefused, "file", f.Name, "%v", err)
 		}
-		out := fileOf(f)
+		out := fileOf(inv, f)
 		out.Content, out.Size = inventory.FileContent(content), len(content)
 		return out, nil
 	}

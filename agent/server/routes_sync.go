@@ -13,15 +13,16 @@ import (
 	"github.com/clustervision/luna/node/maintenance"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
+	"github.com/clustervision/luna/rollout/drafts"
 	"github.com/clustervision/luna/rollout/outdated"
 )
 
-// addReceipts gives a receipt to each node whose recorded files differ from those in its setup.
+// addReceipts gives a receipt to each node whose recorded files differ from the promoted ones, or that may get a draft.
 func addReceipts(inv *inventory.Inventory, nodes []*inventory.Node, setups filesync.Setups) {
 	settings := outdated.Of(inv)
 	for i, n := range nodes {
 		sent, isKnown := state.SentTo(n, state.StatusOf(inv, n))
-		if isKnown && sent.Files != settings.Files(n) {
+		if isKnown && (setups.Nodes[i].Drafts != nil || sent.Files != settings.Files(n)) {
 			setups.Nodes[i].Receipt = &filesync.Receipt{Node: n.Name, Boot: sent.Boot, Files: settings.Files(n)}
 		}
 	}
@@ -53,39 +54,71 @@ func withoutNetboots(inv *inventory.Inventory, nodes []*inventory.Node) (others 
 	return others, warnings
 }
 
-// syncRoutes registers the operations for the sync of running nodes. Only the record of a sync needs a quorum.
-func (s *Server) syncRoutes() {
-	collect := func(ctx context.Context, selection string) (filesync.Setups, error) {
-		inv := s.Mesh.View()
-		nodes, err := selectNodes(inv, "", selection)
-		if err != nil {
-			return filesync.Setups{}, err
-		}
-		nodes, leftOut := maintenance.LeaveOut(selection, nodes, maintenance.OfNode)
-		nodes, skipped := withoutNetboots(inv, nodes)
-		setups, err := filesync.Collect(inv, nodes)
-		if err == nil {
-			addReceipts(inv, nodes, setups)
-			setups.Warnings = slices.Concat(leftOut, skipped, failedSettings(inv, nodes))
-		}
+// syncHeads is the local head as [filesync.Heads].
+type syncHeads struct{ *Server }
+
+func (s syncHeads) Setups(_ context.Context, selection, which string) (filesync.Setups, error) {
+	inv := s.Mesh.View()
+	nodes, err := selectNodes(inv, "", selection)
+	if err != nil {
+		return filesync.Setups{}, err
+	}
+	nodes, leftOut := maintenance.LeaveOut(selection, nodes, maintenance.OfNode)
+	nodes, skipped := withoutNetboots(inv, nodes)
+	waiting := drafts.Of(inv)
+	setups, err := filesync.Collect(inv, nodes, func(n *inventory.Node) []inventory.FileDraft { return waiting.ForSync(n, which) })
+	if err != nil {
 		return setups, err
 	}
+	addReceipts(inv, nodes, setups)
+	setups.Warnings = slices.Concat(leftOut, skipped, failedSettings(inv, nodes))
+	if which == filesync.OpenDrafts {
+		setups.Warnings = append(setups.Warnings, waiting.Skipped(nodes)...)
+	}
+	return setups, nil
+}
+
+func (s syncHeads) RecordTrial(ctx context.Context, t filesync.SyncTrial) error {
+	return s.Redeploy.RecordTrial(ctx, caller(ctx).Asker(), t)
+}
+
+func (s syncHeads) RecordSyncs(ctx context.Context, receipts []filesync.Receipt) error {
+	return s.Redeploy.RecordSyncs(ctx, receipts)
+}
+
+func (s syncHeads) RecordSurveys(ctx context.Context, surveys []filesync.Survey) error {
+	return s.Redeploy.RecordSurveys(ctx, surveys)
+}
+
+// syncRoutes registers the operations for the sync of running nodes. Only the record of a sync, and drafts, need a quorum.
+func (s *Server) syncRoutes() {
+	heads := syncHeads{s}
 	register(s, api.RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]filesync.Receipt]) (*none, error) {
 		return &none{}, s.Redeploy.RecordSyncs(ctx, in.Body)
 	})
 	register(s, api.RoleOperator, "POST", "/v1/surveys", "Record which configured network cards running nodes lack", func(ctx context.Context, in *body[[]filesync.Survey]) (*none, error) {
 		return &none{}, s.Redeploy.RecordSurveys(ctx, in.Body)
 	})
-	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/setup", "Show the files and accounts of nodes, with their secrets", func(ctx context.Context, in *selection) (filesync.Setups, error) {
+	on(s, api.RoleAdmin, "GET", "/v1/nodes/{name}/setup", "Show the files and accounts of nodes, with their secrets", func(ctx context.Context, in *struct {
+		Name   string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
+		Drafts string `query:"drafts" enum:"none,open,all" doc:"drafts in place of the promoted files: none by default; open: those that each node may try"`
+	},
+	) (filesync.Setups, error) {
 		reveal(ctx, true)
-		return collect(ctx, in.Name)
+		return heads.Setups(ctx, in.Name, in.Drafts)
 	})
-	job(s, api.RoleAdmin, "/v1/nodes/{name}/sync", "Give running nodes their files and accounts, with the SSH keys of root on this head",
+	job(s, api.RoleOperator, "/v1/nodes/{name}/sync", "Give running nodes their files and accounts, with the SSH keys of root on this head",
 		func(ctx context.Context, _ inventory.Asker, selection string, r filesync.SyncRequest, progress func(api.JobEvent)) error {
 			if err := r.Check(); err != nil {
 				return err
 			}
-			setups, err := collect(ctx, selection)
+			if c := caller(ctx); c.Role < api.RoleAdmin {
+				if r.AllowLockout || r.Overrule {
+					return denied(c, api.RoleAdmin)
+				}
+				r.Promoted = true
+			}
+			setups, err := heads.Setups(ctx, selection, r.Drafts())
 			if err != nil {
 				return err
 			}
@@ -99,12 +132,13 @@ func (s *Server) syncRoutes() {
 				first.Nodes = append(first.Nodes, n.Name)
 			}
 			progress(first)
-			for _, text := range setups.Warnings {
-				progress(api.JobEvent{Phase: phaseSync, Message: text})
+			syncer := filesync.Syncer{
+				Heads: heads, Login: login, Request: r,
+				Done: func(result filesync.SyncResult) { progress(api.JobEvent{Phase: phaseSync, Sync: &result}) },
+				Warn: func(text string) { progress(api.JobEvent{Phase: phaseSync, Message: text}) },
 			}
-			done := func(result filesync.SyncResult) { progress(api.JobEvent{Phase: phaseSync, Sync: &result}) }
-			if err := filesync.RunRecorded(ctx, setups, login, r, s.Redeploy, done); err != nil {
-				progress(api.JobEvent{Phase: phaseSync, Message: api.SyncNotRecorded + err.Error()})
+			if err := syncer.Sync(ctx, selection, setups); err != nil {
+				return err
 			}
 			progress(api.JobEvent{Phase: api.JobDone})
 			return nil

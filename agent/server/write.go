@@ -60,6 +60,7 @@ func (s *Server) preview(ctx context.Context, c inventory.Command, dry bool) (r 
 		out.Notice = strings.Join(append(checks.LostKeys(changes, then), faults...), "\n") // for confirmations, and for clients that print no warnings of a dry run
 	} else if len(changes) > 0 {
 		out.Sync = unsynced(now, then)
+		out.Draft = makesDrafts(now, then)
 	}
 	out.Warnings = append(out.Warnings, faults...)
 	announce(&out, effects, dry)
@@ -85,7 +86,7 @@ func (s *Server) commit(ctx context.Context, c inventory.Command) (inventory.Res
 	r, err = s.Mesh.Propose(ctx, caller(ctx).Asker(), c)
 	out := mesh.WrittenOf(s.Mesh.View(), c, r)
 	out.Warnings = append(out.Warnings, previewed.Warnings...)
-	out.Sync = previewed.Sync
+	out.Sync, out.Draft = previewed.Sync, previewed.Draft
 	return r, out, err
 }
 

@@ -133,6 +133,10 @@ func (r *nodeReview) review(n *inventory.Node, s *inventory.Status, nodeState st
 			stage = nodeState.Stage
 		}
 		r.add(n, nodeState.State, "", stage, nodeState.Reason)
+	case state.Up:
+		if nodeState.NoSSH {
+			r.add(n, api.ProblemNoSSH, "", "", nodeState.Reason)
+		}
 	case state.Booting:
 		if nodeState.Queued > 0 {
 			r.counts.Queued++
@@ -159,7 +163,7 @@ func (r *nodeReview) add(n *inventory.Node, kind, code, stage, reason string) {
 
 // list returns the problems in the order of their kinds, and the problems of most nodes first.
 func (r *nodeReview) list() []api.NodeProblem {
-	kinds := append(slices.Clone(state.All), api.ProblemIncomplete)
+	kinds := append(slices.Clone(state.All), api.ProblemNoSSH, api.ProblemIncomplete)
 	list := []api.NodeProblem{}
 	for _, p := range r.problems {
 		list = append(list, *p)

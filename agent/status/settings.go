@@ -28,11 +28,16 @@ func withSettings(inv *inventory.Inventory, states []state.NodeState) []state.No
 // in the list until somebody erases them.
 func settingsOf(inv *inventory.Inventory, states []state.NodeState) (all []api.SettingsStatus) {
 	nodes := map[string][]string{}
-	for _, s := range withSettings(inv, states) {
+	settings := outdated.Compare(inv)
+	for _, s := range states {
 		n, exists := inv.Node(s.Name)
-		isUnknownDisk := exists && s.Settings == api.SettingsUnknown && inv.BootsLocally(n)
-		if !isUnknownDisk && s.Maintenance == "" {
-			nodes[s.Settings] = append(nodes[s.Settings], s.Name)
+		if !exists || s.Maintenance != "" {
+			continue
+		}
+		for _, need := range settings.Needs(n) {
+			if need != outdated.Unknown || !inv.BootsLocally(n) {
+				nodes[string(need)] = append(nodes[string(need)], s.Name)
+			}
 		}
 	}
 	for _, need := range []string{api.SettingsRestart, api.SettingsReinstall, api.SettingsSync, api.SettingsUnknown, api.SettingsUnchecked} {

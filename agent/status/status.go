@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/checks/settings"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/history"
@@ -166,6 +167,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 		s.Cluster = c.UUID
 	}
 	s.Settings = settingsOf(inv, nodes.states)
+	s.FileDrafts = lists.Map(inv.FileDrafts(), func(d inventory.FileDraft) string { return d.Name })
 	problems, advice := r.faults.Status(inv)
 	setWarnings(&s, r.headWarnings(s), vacantDuties(s.Duties), fullPools(inv), addresses.Waits(inv),
 		failedChanges(inv, now), failedRedeployments(inv), problems, expiringCredentials(inv, now))

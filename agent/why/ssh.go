@@ -18,8 +18,6 @@ import (
 
 const (
 	sshPort = 22
-	// sshDelay is the longest time between the first answer to a ping and the start of the SSH server.
-	sshDelay = time.Minute
 	// sshTimeout is the timeout of a connection. Without an answer, the head may have no route to the node: this is no finding.
 	// The kernel repeats a lost first packet after one second.
 	sshTimeout = 2 * time.Second
@@ -44,7 +42,7 @@ func sshTargets(f diagnosis.Facts, isNeighbour func(netip.Addr) bool) (targets [
 	var states []state.NodeState
 	for _, s := range f.States {
 		up := f.Now.Sub(s.Since)
-		shouldAnswer := s.State == state.Up && s.Stage != "" && up >= sshDelay
+		shouldAnswer := s.State == state.Up && s.Stage != "" && up >= state.SSHDelay
 		isOfInterest := selected[s.Name] || f.Selected == nil && up < eventsAge
 		if shouldAnswer && isOfInterest {
 			states = append(states, s)
@@ -57,6 +55,17 @@ func sshTargets(f diagnosis.Facts, isNeighbour func(netip.Addr) bool) (targets [
 		}
 	}
 	return targets
+}
+
+// withLostSSH adds the nodes of the status, which a request for the whole cluster may not have asked.
+func withLostSSH(refusing map[string]bool, states []state.NodeState) map[string]bool {
+	all := map[string]bool{}
+	for _, s := range states {
+		if s.NoSSH || refusing[s.Name] {
+			all[s.Name] = true
+		}
+	}
+	return all
 }
 
 // bootAddress returns the address at which the heads ping a node, with its network. The network is nil if there is no such address.

@@ -39,13 +39,14 @@ func step(s severity, text string, m *meaning) []fault {
 // alwaysNew is the key of a message about the check itself. Each command with such a check gets the message.
 const alwaysNew = "\x00new"
 
-// severity is the answer to a command that adds a fault. Only commands that set fields are refused for it.
+// severity is the answer to a command that adds a fault.
 type severity int
 
 const (
 	advice       severity = iota // a warning. The setting may be intended, so the status does not count it as a problem
 	warning                      // a warning, and a problem in the status
 	refuseNew                    // a refusal, unless an export brings the object: an earlier release may have accepted the setting
+	fatal                        // refuseNew, but also for an undo, a promotion and each other command: nodes would not boot, or would lack a file
 	refuseAlways                 // a refusal, also of an export
 )
 
@@ -54,6 +55,14 @@ const (
 func refuseIf(isEntered bool) severity {
 	if isEntered {
 		return refuseNew
+	}
+	return warning
+}
+
+// fatalIf returns the severity of a fault that stops boots or templates. Where nothing has worked yet, the change may be a step of a setup.
+func fatalIf(hasWorked bool) severity {
+	if hasWorked {
+		return fatal
 	}
 	return warning
 }

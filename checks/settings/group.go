@@ -12,8 +12,14 @@ import (
 
 // This file has the faults in the boot settings of a group that do not depend on a version.
 
-func ofNoRoot(_ *inventory.Inventory, g *inventory.Group) []fault {
-	return plain(warning, method.NoRoot(g))
+func ofNoRoot(inv *inventory.Inventory, s scope) []fault {
+	return each(s.groups, inv.Groups(), func(g *inventory.Group) []fault {
+		text := method.NoRoot(g)
+		if text == "" {
+			return nil
+		}
+		return []fault{{"group", g.Name, text, fmt.Sprint(g.ID, " root"), fatalIf(couldBoot(s.before, g.ID, nil)), nil}}
+	})
 }
 
 func ofUnusedPartScript(_ *inventory.Inventory, g *inventory.Group) []fault {

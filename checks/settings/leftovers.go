@@ -31,17 +31,30 @@ func ofLeftovers(inv *inventory.Inventory, s scope) []fault {
 			return nil
 		}
 		_, isOfNode := inv.Node(owner)
+		var stops []fault // their key lets a site edit such a file from an earlier release
 		texts := textsOf(inv, r, f, members()[owner])
 		for _, text := range slices.Sorted(maps.Keys(texts)) {
 			image.Groups = texts[text]
-			problems, advised := imagecheck.CheckManaged(image, imagecheck.Managed{Name: f.Name, Path: path, Text: text, IsSecret: f.Secret, ForOneNode: isOfNode})
+			file := imagecheck.Managed{Name: f.Name, Path: path, Text: text, IsSecret: f.Secret, ForOneNode: isOfNode}
+			problems, advised := imagecheck.CheckManaged(image, file)
 			all = slices.Concat(all, plain(warning, problems...), plain(advice, advised...))
+			if stop := imagecheck.StopsBoot(image, file); stop != "" && mayHaveBooted(s.before, owner) {
+				stops = []fault{{"file", f.Name, stop, fmt.Sprint("stops the boot ", f.ID), fatal, nil}}
+			}
 		}
 		for i := range all {
 			all[i].object, all[i].name = "file", f.Name
 			all[i].key += fmt.Sprintf("%x", sha256.Sum256([]byte(f.Content))) // a new content gets the warning again
 		}
-		return all
+		return append(all, stops...)
+	})
+}
+
+// mayHaveBooted reports whether a group that the files of a scope can reach could boot before a command.
+func mayHaveBooted(before *inventory.Inventory, scope string) bool {
+	return slices.ContainsFunc(slices.Collect(before.Groups()), func(g *inventory.Group) bool {
+		isReached := !strings.HasPrefix(scope, "%") || scope == "%"+g.Name
+		return isReached && couldBoot(before, g.ID, nil)
 	})
 }
 

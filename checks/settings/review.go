@@ -50,9 +50,11 @@ func (f fault) refuses(c inventory.Command, s scope) bool {
 		isExported := s.restores(f.object, f.name) && isExport(f.object, s.given(f.object, f.name))
 		return f.severity == refuseAlways || !isExported
 	case inventory.Rename: // files and members would go to a user of the osimage
-		return c.Object == "account" && f.object == c.Object && f.name == c.NewName
+		if c.Object == "account" && f.object == c.Object && f.name == c.NewName {
+			return true
+		}
 	}
-	return false
+	return f.severity == fatal
 }
 
 func (f fault) refusal() error {
@@ -60,7 +62,11 @@ func (f fault) refusal() error {
 	if f.meaning.code == "fips" { // the same answer as for a build
 		kind = inventory.KindRefused
 	}
-	return inventory.Errorf(kind, f.object, f.name, "%s", f.text)
+	text := f.warning(f.name).Text
+	if f.severity == fatal {
+		text = "nothing was changed, because afterwards " + text
+	}
+	return inventory.Errorf(kind, f.object, f.name, "%s", text)
 }
 
 // isExport reports whether the given fields are all fields that every release exports.

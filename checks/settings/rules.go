@@ -23,8 +23,8 @@ var rules = slices.Concat(settingRules, renderRules, contentRules)
 
 // renderRules and contentRules read only what templates can see. Each fault of renderRules concerns the files of one node.
 var (
-	renderRules  = []rule{{"templates", ofTemplates}, {"files of tags", ofTags}}
-	contentRules = []rule{{"leftovers in files", ofLeftovers}}
+	renderRules  = []rule{{"templates", withPromoted(ofTemplates)}, {"files of tags", ofTags}}
+	contentRules = []rule{{"leftovers in files", withPromoted(ofLeftovers)}}
 )
 
 var settingRules = []rule{
@@ -49,7 +49,7 @@ var settingRules = []rule{
 	{"zones", ofZones},
 	{"former zones", ofFormerZones},
 	{"old addresses", ofOldAddresses},
-	{"no root", eachGroup(ofNoRoot)},
+	{"no root", ofNoRoot},
 	{"unused partscript", eachGroup(ofUnusedPartScript)},
 	{"unused disks", eachGroup(ofUnusedDisks)},
 	{"torrent_if", eachGroup(ofTorrent)},

@@ -40,7 +40,7 @@ func scopeOf(inv, before, after *inventory.Inventory) scope {
 	s := scope{settings: differ("network", "group", "osimage", "netboot"), zones: differ("network", "group", "switch", "otherdev"), nodes: inv.Nodes()}
 	s.before = before
 	s.groups = s.settings || differ("cluster")
-	s.files = differ("file", "cluster", "network", "group")
+	s.files = differ("file", "promoted-file", "cluster", "network", "group")
 	s.addresses = s.groups || differ("head")
 	s.accounts = s.files || differ("account", "osimage")
 	s.sameFiles = !s.files && !templates.MayDiffer(before, after)

@@ -15,6 +15,24 @@ import (
 	"github.com/clustervision/luna/plan"
 )
 
+// withPromoted applies a rule to the files, and then to the promoted files, which nodes still get in place of the drafts.
+func withPromoted(find finder) finder {
+	return func(inv *inventory.Inventory, s scope) []fault {
+		all := find(inv, s)
+		if inv.Promoted() == inv {
+			return all
+		}
+		s.apply.Document.Files = nil
+		for _, f := range find(inv.Promoted(), s) {
+			if !slices.ContainsFunc(all, func(known fault) bool { return known.key == f.key }) {
+				f.text += ". This concerns the promoted file, so sync or promote its draft first"
+				all = append(all, f)
+			}
+		}
+		return all
+	}
+}
+
 // ofTemplates returns the files that nodes would not get.
 func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
 	if s.sameFiles { // the files of one node can list all nodes
@@ -38,6 +56,9 @@ func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
 		isGiven := s.given("file", f.File.Name) != nil
 		// The key has the content, so a second wrong template cannot replace the first.
 		one := fault{"file", f.File.Name, f.Err.Error(), fmt.Sprintf("file %d %x", f.File.ID, sha256.Sum256([]byte(f.File.Content))), refuseIf(isGiven), nil}
+		if !isGiven {
+			one.severity = fatalIf(hadNode(s.before, f.File))
+		}
 		if errors.Is(f.Err, templates.ErrTooMuch) { // all files of a node count
 			one.severity = refuseIf(len(s.apply.Document.Files) > 0 && s.apply.Mode != inventory.ModeDelete)
 		}
@@ -47,6 +68,19 @@ func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
 		all = append(all, one)
 	}
 	return all
+}
+
+// hadNode reports whether a node got a file before a command, as a draft or promoted.
+func hadNode(before *inventory.Inventory, f *inventory.File) bool {
+	for _, inv := range []*inventory.Inventory{before, before.Promoted()} {
+		was, existed := inv.WithID("file", f.ID).(*inventory.File)
+		for n := range inv.Nodes() {
+			if existed && templates.Gets(inv, n, was) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func ofAccounts(inv *inventory.Inventory, s scope) []fault {

@@ -10,7 +10,7 @@ import (
 )
 
 // sources lists the types of objects that the rules read.
-var sources = [...]string{"network", "group", "node", "switch", "otherdev", "head", "osimage", "version", "cluster", "account", "file", "bmcsetup", "netboot", "upload"}
+var sources = [...]string{"network", "group", "node", "switch", "otherdev", "head", "osimage", "version", "cluster", "account", "file", "promoted-file", "bmcsetup", "netboot", "upload"}
 
 // Cache keeps the faults of the inventory until one of the sources changes. The rules read all nodes, and the status is
 // requested much more often than the nodes change. The zero value is ready for use.

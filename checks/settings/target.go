@@ -13,6 +13,7 @@ import (
 
 // target is a version with the settings of the nodes that boot it.
 type target struct {
+	before  *inventory.Inventory // the state before the command
 	inv     *inventory.Inventory
 	group   *inventory.Group
 	node    *inventory.Node // nil for the nodes without own settings
@@ -21,14 +22,14 @@ type target struct {
 
 // eachTarget applies a rule to the groups, and to the nodes with own settings. A node does not repeat a fault of its group.
 func eachTarget(find func(target) []fault) finder {
-	of := func(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) []fault {
+	of := func(inv *inventory.Inventory, s scope, g *inventory.Group, n *inventory.Node) []fault {
 		v, err := inv.TargetVersion(g, n)
 		if err != nil {
 			return nil // other rules report a missing version
 		}
-		all := find(target{inv, g, n, v})
+		all := find(target{s.before, inv, g, n, v})
 		draft, hasDraft := inv.Draft(g)
-		if all == nil || !hasDraft || find(target{inv, g, n, draft}) != nil {
+		if all == nil || !hasDraft || find(target{s.before, inv, g, n, draft}) != nil {
 			return all
 		}
 		for i := range all {
@@ -37,11 +38,11 @@ func eachTarget(find func(target) []fault) finder {
 		return all
 	}
 	return func(inv *inventory.Inventory, s scope) []fault {
-		all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return of(inv, g, nil) })
+		all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return of(inv, s, g, nil) })
 		for _, nodes := range bootingAlike(s.ownBoot()) {
 			g, _ := inv.GroupByID(nodes[0].Group) // each node has a group
-			for _, f := range of(inv, g, nodes[0]) {
-				if !slices.ContainsFunc(of(inv, g, nil), func(common fault) bool { return common.key == f.key }) {
+			for _, f := range of(inv, s, g, nodes[0]) {
+				if !slices.ContainsFunc(of(inv, s, g, nil), func(common fault) bool { return common.key == f.key }) {
 					all = append(all, f.onNodes(nodes)...)
 				}
 			}
@@ -98,7 +99,23 @@ func (t target) cannotBoot(reason string) []fault {
 	if t.node == nil {
 		text = fmt.Sprintf("the nodes of group '%s' %s", t.group.Name, text)
 	}
-	return []fault{{text: text, key: fmt.Sprint(t.group.ID, reason), severity: warning}}
+	return []fault{{"group", t.group.Name, text, fmt.Sprint(t.group.ID, reason), fatalIf(couldBoot(t.before, t.group.ID, t.node)), nil}}
+}
+
+// couldBoot reports whether Luna knew of nothing that stopped a group, or one of its nodes, in the state before a command.
+func couldBoot(before *inventory.Inventory, group inventory.ID, n *inventory.Node) bool {
+	if n != nil {
+		if n, _ = before.NodeByID(n.ID); n == nil {
+			return false
+		}
+		group = n.Group
+	}
+	g, existed := before.GroupByID(group)
+	if !existed {
+		return false
+	}
+	v, err := before.TargetVersion(g, n)
+	return err == nil && method.Refusal(before, g, n, v) == nil && method.NoRoot(g) == ""
 }
 
 func ofRefusal(t target) []fault {
@@ -137,7 +154,7 @@ func OfVersion(inv *inventory.Inventory, osimage inventory.ID, v inventory.Image
 		}
 		g := newGroup(inv, of)
 		g.checkParams(v.NetworkManagers)
-		t := target{inv, of, nil, &v}
+		t := target{inv, inv, of, nil, &v}
 		all = slices.Concat(all, g.faults, ofRefusal(t), ofFirmware(t))
 	}
 	all = append(all, ofMissingHashes(inv, &v)...)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/lists"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/internal/sleep"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
@@ -21,10 +22,12 @@ const waitInterval = 2 * time.Second
 func (r *rollout) ask(ctx context.Context, request canary.TurnRequest) (canary.Turns, error) {
 	request.Rollout, request.Canaries, request.Batch, request.Kexec = r.id, r.Canaries, r.Batch, r.Kexec
 	request.Check, request.Tests, request.Keys, request.Drafts = r.checkDigest(), r.tests(), r.cluster.Keys(), r.drafts
-	return patiently(ctx, r.noHead, func() (canary.Turns, error) {
+	answer, err := patiently(ctx, r.noHead, func() (canary.Turns, error) {
 		request.Patient = r.isPatient
 		return r.cluster.Turns(ctx, request)
 	})
+	r.promotedFiles = append(r.promotedFiles, answer.PromotedFiles...)
+	return answer, err
 }
 
 // checkDigest identifies the check. The heads do not get the text, which may contain a secret.
@@ -52,7 +55,7 @@ func (r *rollout) wishes(ctx context.Context, open []*node) []canary.TurnWish {
 		w := canary.TurnWish{Node: n.Node, System: s.System, Reported: n.api.State.Reported, Restart: n.action == restart}
 		w.SSH = n.access.hasSSH()
 		w.Login = n.access.hasLogin
-		w.Interfaces = n.access.survey.Present
+		w.Interfaces, w.FailedUnits = n.access.survey.Present, n.access.survey.Units.Troubled()
 		if !w.SSH {
 			w.PeerSSH = n.hasLostSSH() || peers.answer(ctx, s.Peers)
 		}
@@ -73,6 +76,11 @@ func (r *rollout) assign(turns []canary.Turn) (batch []*node) {
 		n.Canary = turn.Canary
 		if turn.NoKexec != "" {
 			n.Notes = append(n.Notes, "no kexec: "+turn.NoKexec)
+		}
+		if turn.Files != nil && r.DryRun {
+			n.Notes = append(n.Notes, "tries the drafts of "+plural.List(turn.Files))
+		} else if turn.Files != nil {
+			r.progress(n.Node + ": tries the drafts of " + plural.List(turn.Files))
 		}
 		batch = append(batch, n)
 	}

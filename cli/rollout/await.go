@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/rollout/canary"
 )
@@ -17,6 +18,8 @@ const (
 	loginInterval = 10 * time.Second
 	// troubleTime is how long a boot may show a problem, because the installer repeats a failed step.
 	troubleTime = 30 * time.Second
+	// startTime is how long a node that admits the login may need to start its units.
+	startTime = 3 * time.Minute
 	// quietTime is how long an installed canary may lack something before the progress says so.
 	quietTime = 10 * time.Second
 )
@@ -38,7 +41,7 @@ func (t *turn) await(ctx context.Context, before time.Time) error {
 	case <-t.seen: // from before the restart
 	default:
 	}
-	t.lack = nil
+	t.lack, t.survey = nil, filesync.Survey{}
 	t.node.OldAddress = netip.Addr{}
 	var trouble time.Duration
 	w := watch{probed: -loginInterval}
@@ -68,10 +71,12 @@ func (t *turn) await(ctx context.Context, before time.Time) error {
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case f.kind == final, trouble >= troubleTime:
+		case f.isLasting(), trouble >= troubleTime:
 			return f
 		case isLate:
-			return &failure{kind: f.kind, test: f.test, reason: fmt.Sprintf("not back within %v: %s", t.Timeout, f.reason)}
+			late := *f
+			late.reason = fmt.Sprintf("not back within %v: %s", t.Timeout, f.reason)
+			return &late
 		}
 	}
 	return err
@@ -79,10 +84,11 @@ func (t *turn) await(ctx context.Context, before time.Time) error {
 
 // watch has the times of the repeated tests of a node.
 type watch struct {
-	probed time.Duration
-	since  time.Duration // of the first test
-	count  int
-	told   string // the last lack in the progress
+	probed  time.Duration
+	since   time.Duration // of the first test
+	started time.Duration // of the first login
+	count   int
+	told    string // the last lack in the progress
 }
 
 // watch returns what an installed node lacks, or nil. It repeats the tests at intervals, and always if isLast is set.
@@ -99,6 +105,10 @@ func (t *turn) watch(ctx context.Context, w *watch, now time.Duration, isLast bo
 	}
 	w.count++
 	w.probed = now
+	if t.survey.Units.Failed == nil { // no login has shown the units yet
+		w.started = now
+	}
+	t.awaitsStart = !isLast && now-w.started < startTime
 	earlier := t.failedTest()
 	lack := t.lacks(ctx)
 	if lack == nil || !t.Canary || ctx.Err() != nil {
@@ -109,7 +119,7 @@ func (t *turn) watch(ctx context.Context, w *watch, now time.Duration, isLast bo
 	}
 	if kind := lack.summary(); kind != w.told && now-w.since >= quietTime {
 		w.told = kind
-		t.tell("not back yet: " + lack.reason)
+		t.tell("not back yet: " + lack.text())
 	}
 	return lack
 }

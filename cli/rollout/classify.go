@@ -48,7 +48,9 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 			open = append(open, n)
 		}
 	}
-	slices.SortStableFunc(open, func(a, b *node) int { return cmp.Compare(a.rank(), b.rank()) })
+	slices.SortStableFunc(open, func(a, b *node) int { // a unit that has failed already shows nothing
+		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(len(a.access.survey.Units.Failed), len(b.access.survey.Units.Failed)))
+	})
 	if first := lists.Filter(tested, func(n *node) bool { return !n.isUnwell }); first != nil || open != nil {
 		tested = first
 	}
@@ -165,7 +167,7 @@ func (r *rollout) planTest(ctx context.Context, n *node, peers *peers) {
 	brokeByItself := !looksWell && !mayBeDamaged
 	n.isUnwell = s.Excused || n.wasOverruled || brokeByItself
 	if !r.DryRun {
-		if !looksWell || r.Check != "" || s.Failure != "" {
+		if hasCheck := r.Check != "" || n.api.Check != ""; !looksWell || hasCheck || s.Failure != "" {
 			n.State = Pending
 			n.action = test
 			n.turn = canary.Turn{Health: health}

@@ -20,12 +20,13 @@ func (t *turn) lacks(ctx context.Context) *failure {
 	return t.lack
 }
 
-// examine tests an installed node, in this order: its reports, its SSH server, the login, its interfaces, --check and the workload manager.
+// examine tests an installed node, in this order: its reports, its SSH server, the login, its interfaces, its units, the check
+// of its group, --check and the workload manager.
 func (t *turn) examine(ctx context.Context) *failure {
 	reach := t.cluster.Reach(ctx, t.node)
 	t.record.SSH, t.record.Login, t.survey = reach == filesync.Answers, false, filesync.Survey{}
 	health := t.health
-	health.Login = health.Login || (reach != filesync.Silent && hasAdmitted(t.cluster, t.node))
+	health.Login = health.Login || (reach != filesync.Silent && hasAdmitted(t.cluster, t.node)) || t.needsGroupCheck(t.node)
 	health.SSH = health.SSH || health.Login || t.Check != ""
 	if reason, isFinal := health.Lack(t.node.State, t.record.SSH); reason != "" {
 		return &failure{kind: kindOf(isFinal), reason: reason}
@@ -41,8 +42,16 @@ func (t *turn) examine(ctx context.Context) *failure {
 	if lack := lackOfInterface(t.survey, health); lack != nil {
 		return lack
 	}
-	if err := t.check(ctx, t.cluster, t.node); err != nil {
-		return &failure{kind: unhealthy, test: t.checkDigest(), reason: "the check has failed: " + err.Error()}
+	if lack := t.lackOfUnits(); lack != nil {
+		return lack
+	}
+	if t.record.Login {
+		if err := t.check(ctx, t.node.Check); err != nil {
+			return &failure{kind: unhealthy, reason: filesync.CheckFailed, output: err.Error(), wantsReset: true}
+		}
+	}
+	if err := t.check(ctx, t.Check); err != nil {
+		return &failure{kind: unhealthy, test: t.checkDigest(), reason: "the check has failed: " + err.Error(), wantsReset: true}
 	}
 	if t.Accepted == nil {
 		return nil
@@ -67,6 +76,24 @@ func lackOfInterface(s filesync.Survey, health state.Health) *failure {
 	return nil
 }
 
+// lackOfUnits fails a node with a unit that had not failed before. It waits for the end of the start, unless that takes too long.
+func (t *turn) lackOfUnits() *failure {
+	units, before := t.survey.Units, t.health.FailedUnits
+	failed, troubled := filesync.NewFailures(units.Failed, before), filesync.NewFailures(units.Troubled(), before)
+	switch {
+	case before != nil && units.IsStarting && t.awaitsStart:
+		return &failure{kind: unhealthy, reason: "installed, but the system is still starting"}
+	case failed != "":
+		return &failure{kind: broken, reason: "installed, but " + failed, wantsReset: true}
+	case troubled != "": // a restart may still succeed
+		return &failure{kind: unhealthy, reason: "installed, but " + troubled, wantsReset: true}
+	}
+	return nil
+}
+
+// needsGroupCheck reports whether a node must admit a login for the check of its group. Without one, Slurm's own test counts.
+func (o Options) needsGroupCheck(d api.Deployment) bool { return d.Check != "" && o.Guard == nil }
+
 func kindOf(isFinal bool) failureKind {
 	if isFinal {
 		return final
@@ -74,14 +101,15 @@ func kindOf(isFinal bool) failureKind {
 	return unhealthy
 }
 
-func (o Options) check(ctx context.Context, c Cluster, d api.Deployment) error {
-	if o.Check == "" {
+// check runs a command on the node, unless it is "".
+func (t *turn) check(ctx context.Context, command string) error {
+	if command == "" {
 		return nil
 	}
-	if o.Timeout > 0 {
+	if t.Timeout > 0 {
 		var cancel func()
-		ctx, cancel = context.WithTimeout(ctx, o.Timeout)
+		ctx, cancel = context.WithTimeout(ctx, t.Timeout)
 		defer cancel()
 	}
-	return c.Check(ctx, d, o.Check)
+	return t.cluster.Check(ctx, t.node, command)
 }

@@ -44,7 +44,8 @@ type Report struct {
 	Stopped  string   `json:"stopped,omitempty"`  // why the rollout ended early
 	Rollback []string `json:"rollback,omitempty"` // commands that take back the versions of the failed nodes
 
-	Promoted []Promotion `json:"promoted,omitempty"`
+	Promoted      []Promotion `json:"promoted,omitempty"`
+	PromotedFiles []string    `json:"promoted_files,omitempty"`
 }
 
 // In returns the names of the nodes with one of the states.

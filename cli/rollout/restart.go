@@ -106,9 +106,9 @@ func (t *turn) secondBoot(ctx context.Context, failed error) error {
 	if now.Standing.System != t.node.Standing.System { // a new system needs its own turn
 		return failed
 	}
-	// A node that answers may run jobs again. Only a failed check asks for a reset of its devices.
+	// A node that answers may run jobs again. Only a failed check or unit asks for a reset of its devices.
 	answers := now.State.Up || t.record.SSH
-	needsReset := canary.IsCommand(failureOf(failed).test) && t.record.Kexec
+	needsReset := failureOf(failed).wantsReset && t.record.Kexec
 	if answers && !needsReset {
 		return failed
 	}

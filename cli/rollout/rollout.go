@@ -112,9 +112,10 @@ type rollout struct {
 	missed    []*node // canaries in a row that could not be restarted
 	waitsFor  string  // nodes of other rollouts, as last announced
 
-	drafts     canary.Drafts           // chosen, and not promoted yet
-	versions   map[string]groupVersion // by the name of the group
-	promotions []Promotion
+	drafts        canary.Drafts           // chosen, and not promoted yet
+	versions      map[string]groupVersion // by the name of the group
+	promotions    []Promotion
+	promotedFiles []string
 }
 
 // node is a selected node.
@@ -153,7 +154,7 @@ func Run(ctx context.Context, c Cluster, selection string, o Options, progress f
 			stopped = strings.TrimPrefix(stopped+"; "+changed, "; ")
 		}
 	}
-	report := Report{Nodes: make([]Result, len(r.nodes)), Stopped: stopped, Promoted: r.promotions}
+	report := Report{Nodes: make([]Result, len(r.nodes)), Stopped: stopped, Promoted: r.promotions, PromotedFiles: r.promotedFiles}
 	switch {
 	case stopped != "":
 		report.Rollback = r.advise(ctx)
@@ -179,6 +180,9 @@ func (r *rollout) begin(ctx context.Context, selection string) error {
 	}
 	if err := checkStandings(all); err != nil {
 		return err
+	}
+	if r.cluster.Keys() == "" && slices.ContainsFunc(all, r.needsGroupCheck) {
+		return inventory.Errorf(inventory.KindRefused, "node", "", "the check of a group needs a login on its nodes, but you have no SSH key: name one with -i")
 	}
 	if err := r.choose(selection, all); err != nil {
 		return err

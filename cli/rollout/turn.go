@@ -22,6 +22,7 @@ type failureKind int
 const (
 	unhealthy   failureKind = iota // the node has booted, and a wait or a second boot may still help
 	final                          // the node has booted, and neither helps
+	broken                         // the node has booted, and only a second boot may help
 	noBoot                         // no head has seen a boot, so the node has not loaded its system
 	unreachable                    // neither the BMC nor SSH could restart the node
 	declined                       // the node is off, another machine has its address, or Options.Guard forbids its restart
@@ -33,9 +34,18 @@ type failure struct {
 	kind   failureKind
 	test   string // that the node has not passed, or ""
 	reason string
+	output string // of the check of a group. It may contain passwords, so the heads do not get it
+
+	wantsReset bool // after a kexec, because some devices work only after a reset
 }
 
 func (f *failure) Error() string { return f.reason }
+
+// text returns the reason for the administrator.
+func (f *failure) text() string { return strings.TrimSuffix(f.reason+": "+f.output, ": ") }
+
+// isLasting reports whether a wait cannot help.
+func (f *failure) isLasting() bool { return f.kind == final || f.kind == broken }
 
 // summary is the same for failures that differ only in the output of a command.
 func (f *failure) summary() string { return cmp.Or(f.test, f.reason) }
@@ -72,6 +82,7 @@ type turn struct {
 	lack        *failure          // from the last test
 	survey      filesync.Survey   // from the last test
 	mustRestart bool              // in a further turn
+	awaitsStart bool              // the next test may wait until systemd has started the system
 }
 
 func (b *batch) newTurn(n *node, events chan<- func()) *turn {
@@ -216,6 +227,9 @@ func (t *turn) fail(ctx context.Context, err error, first state.NodeState) {
 	default:
 		t.lack = &f
 		t.setFailed(err.Error())
+		if f.output != "" {
+			t.Notes = append(t.Notes, "the check has ended with "+f.output)
+		}
 		if t.mustRestart {
 			t.State = Pending
 		}
@@ -236,8 +250,8 @@ func (t *turn) test(ctx context.Context) {
 	target := t.node.State.Target
 	lack := cmp.Or(t.lacks(ctx), t.otherTest(standing))
 	mayBeStarting := standing.Failure == "" && !mayRetry(t.node)
-	if lack != nil && lack.kind != final && mayBeStarting && ctx.Err() == nil {
-		t.tell("repeating the test until the timeout: " + lack.reason)
+	if lack != nil && !lack.isLasting() && mayBeStarting && ctx.Err() == nil {
+		t.tell("repeating the test until the timeout: " + lack.text())
 		lack = t.repeatTest(ctx)
 	}
 	isOutdated := (t.hasOtherVersion() || t.node.State.Target != target) && !t.node.LocalBoot
@@ -254,7 +268,7 @@ func (t *turn) test(ctx context.Context) {
 		t.mustRestart = true
 	default:
 		t.State = Failed
-		t.Reason = notRestarted + lack.reason
+		t.Reason = notRestarted + lack.text()
 		if !standing.Proven && standing.Failure == "" {
 			t.Notes = append(t.Notes, "no canary has tried this version, so other nodes still boot it. If it is at fault, roll it back")
 		}

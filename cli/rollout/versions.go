@@ -29,8 +29,10 @@ func (r *rollout) choose(selection string, all []api.Deployment) error {
 	r.drafts = canary.Drafts{}
 	r.versions = map[string]groupVersion{}
 	lines := map[string][]string{} // the groups by the text about their draft
+	newestFiles := map[string]inventory.ID{}
 	for _, d := range all {
 		group := d.Standing.Group
+		newestFiles[group] = max(newestFiles[group], d.Standing.NewestFile)
 		if _, isKnown := r.versions[group]; isKnown || group == "" {
 			continue
 		}
@@ -46,6 +48,16 @@ func (r *rollout) choose(selection string, all []api.Deployment) error {
 			lines[line] = append(lines[line], group)
 		case draft.ID != "":
 			line := "staying on the promoted version, although " + draft.Text + " is a draft"
+			lines[line] = append(lines[line], group)
+		}
+	}
+	for _, group := range slices.Sorted(maps.Keys(newestFiles)) {
+		const line = "staying on the promoted files, although some have drafts"
+		switch {
+		case newestFiles[group] == 0:
+		case namesGroup(selection, group) && all[0].IsAdmin && !r.Promoted && !r.Settings:
+			r.drafts.ChooseFiles(group, newestFiles[group])
+		default:
 			lines[line] = append(lines[line], group)
 		}
 	}
@@ -118,8 +130,10 @@ func (r *rollout) conclude(ctx context.Context) (stopped string) {
 		return "" // the nodes have their results, and one of them may have been deleted since
 	}
 	stopped = r.follow(all)
-	for _, group := range slices.Sorted(maps.Keys(r.drafts)) {
-		r.progress("version " + r.drafts[group] + " is not promoted for group " + group)
+	for _, group := range slices.Sorted(maps.Keys(r.versions)) {
+		if draft := r.drafts[group]; draft != "" {
+			r.progress("version " + draft + " is not promoted for group " + group)
+		}
 	}
 	return stopped
 }

@@ -3,14 +3,31 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
 )
 
-// FileList returns the table of luna file list.
-func FileList(files []api.File) *Table {
+// FileList returns the rows of luna file list. With drafts, it has a further column, and for all files also the rows of waiting deletions.
+func FileList(files []api.File, drafts []api.FileDraft, isAll bool) *Table {
 	t := &Table{Header: []string{"Path", "For", "Owner", "Mode", "Bytes", "Kind", "Reload"}}
+	states := map[string]string{}
+	for _, d := range drafts {
+		states[d.Name] = draftState(d)
+	}
+	add := func(name string, cells ...any) {
+		scope, path := inventory.SplitFileName(name)
+		row := append([]any{path, cmp.Or(scope, "all nodes")}, cells...)
+		if len(drafts) > 0 {
+			row = slices.Insert(row, draftColumn, any(orUnset(states[name])))
+		}
+		t.Add(row...)
+	}
+	if len(drafts) > 0 {
+		t.Header = slices.Insert(t.Header, draftColumn, "Draft")
+	}
 	for _, f := range files {
 		var kinds []string
 		if f.Link != nil {
@@ -22,9 +39,33 @@ func FileList(files []api.File) *Table {
 		if f.Template {
 			kinds = append(kinds, "template")
 		}
-		t.Add(f.Path, cmp.Or(f.Scope, "all nodes"), cmp.Or(Deref(f.Owner), "root"), fmt.Sprintf("%04o", f.Permissions()), f.Size, orUnset(strings.Join(kinds, " ")), orUnset(Deref(f.Reload)))
+		add(f.Name, cmp.Or(Deref(f.Owner), "root"), fmt.Sprintf("%04o", f.Permissions()), f.Size, orUnset(strings.Join(kinds, " ")), orUnset(Deref(f.Reload)))
+	}
+	for _, d := range drafts {
+		if d.After == nil && isAll {
+			add(d.Name, Unset, Unset, Unset, Unset, Unset)
+		}
 	}
 	return t
+}
+
+// draftColumn is before the reload commands, which can be long.
+const draftColumn = 6
+
+func draftState(d api.FileDraft) string {
+	text := "changed"
+	if d.Before == nil {
+		text = "added"
+	} else if d.After == nil {
+		text = "deleted"
+	}
+	switch {
+	case d.Failure != "":
+		return text + ", failed on " + d.Node
+	case d.Node != "":
+		return text + ", no result on " + d.Node
+	}
+	return text
 }
 
 // AccountHeader is the header of luna account list.

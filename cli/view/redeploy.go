@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/cli/rollout"
 	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
@@ -32,6 +33,9 @@ func RedeployText(r rollout.Report) string {
 	}
 	for _, p := range r.Promoted {
 		b.WriteString("promoted: version " + p.Version + " for group " + p.Group + "\n")
+	}
+	if r.PromotedFiles != nil {
+		b.WriteString("promoted: " + terminal.Printable(plural.List(r.PromotedFiles)) + "\n")
 	}
 	if r.Stopped != "" {
 		b.WriteString("stopped: " + terminal.Printable(r.Stopped) + "\n")

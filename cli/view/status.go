@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/terminal"
 	"github.com/clustervision/luna/internal/lists"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory/hostlist"
 )
 
@@ -21,7 +22,7 @@ var statusSource string
 
 var statusTemplate = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("status").Funcs(template.FuncMap{
-		"hosts": SomeNodes, "printable": terminal.Printable, "line": terminal.SingleLine, "counts": CountsText, "time": shortTime,
+		"list": plural.List, "hosts": SomeNodes, "printable": terminal.Printable, "line": terminal.SingleLine, "counts": CountsText, "time": shortTime,
 	}).Parse(statusSource))
 })
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/cli/terminal"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/filesync"
 )
@@ -23,6 +24,11 @@ func SyncText(results []filesync.SyncResult, dryRun bool) string {
 	var b strings.Builder
 	for _, text := range texts {
 		b.WriteString(hostlist.Compress(nodes[text]) + ": " + text)
+	}
+	for _, r := range results {
+		if r.Promoted != nil {
+			b.WriteString("promoted after a test on " + r.Node + ": " + terminal.Printable(plural.List(r.Promoted)) + "\n")
+		}
 	}
 	return b.String()
 }

@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/plan/bootfiles"
 )
 
 // Managed is a file that nodes get in addition to their image.
@@ -32,6 +34,18 @@ func CheckManaged(image Image, file Managed) (problems, advice []string) {
 		}
 	}
 	return problems, advice
+}
+
+// StopsBoot returns the problem from CheckManaged with which no node comes up, or "".
+func StopsBoot(image Image, file Managed) string {
+	lacksFileSystem := func(g Group) bool {
+		return slices.ContainsFunc(g.foreignMounts(file.Text), func(mount string) bool { return !strings.HasPrefix(mount, "swap ") })
+	}
+	c := checkerOf(image, &file)
+	if file.Path != bootfiles.Fstab || file.ForOneNode || !slices.ContainsFunc(c.groups(), lacksFileSystem) {
+		return ""
+	}
+	return c.foreignDisks()[0]
 }
 
 // Examines reports whether a rule reads the managed files with a path.

@@ -29,6 +29,7 @@ type Survey struct {
 	Present []string `json:"-"` // configured interfaces that the node has
 	Absent  []string `json:"-"` // the other ones, also those that are no cards
 	IsEarly bool     `json:"-"` // the system still waits for its interfaces
+	Units   Units    `json:"-"` // only from Login.Try
 }
 
 // IsFinal reports whether the node has answered, and has had the time to load its drivers.

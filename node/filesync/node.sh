@@ -211,6 +211,32 @@ waits_for_network() {
 	case $(timeout 3 systemctl list-jobs luna-wait-online.service) in *luna-wait-online*) ;; *) return 1 ;; esac
 }
 
+# units prints the state and the name of each unit that has failed, or that systemd restarts after a failure. The units of sessions and
+# jobs fail for their own reasons. It fails without systemd.
+units() {
+	list=$(timeout 20 systemctl list-units --state=failed,auto-restart --plain --no-legend --full) || return
+	case $(timeout 20 systemctl is-system-running) in initializing | starting) echo starting ;; esac
+	printf '%s\n' "$list" | while read -r unit _ _ state _; do
+		case $unit:$state in
+		*.scope:* | user@* | run-*.service:*) ;;
+		*:failed) printf 'failed %s\n' "$unit" ;;
+		*:auto-restart) [ "$(timeout 20 systemctl show -p Result -- "$unit")" = Result=success ] || printf 'auto-restart %s\n' "$unit" ;;
+		esac
+	done
+} </dev/null 2>/dev/null
+
+# revive UNIT... also starts the units that have reached their limit of restarts. A unit that no longer has a file must not stop the others.
+revive() {
+	systemctl daemon-reload
+	for unit; do
+		systemctl reset-failed -- "$unit"
+		timeout 30 systemctl restart -- "$unit"
+	done
+} </dev/null
+
+# test_sshd finds a configuration that the running server has not read yet.
+test_sshd() { timeout 20 sshd -t </dev/null; }
+
 # The operations of a redeployment.
 
 # idle fails if ordinary users have processes, and then prints the names of up to ten. Each failure has the status 75.

@@ -131,7 +131,7 @@ func (s *Session) Run(text string) error {
 // tryTimeout limits a login that only tests the access.
 const tryTimeout = 30 * time.Second
 
-// Try logs in, looks at the interfaces, and logs out.
+// Try logs in, looks at the interfaces and the units, and logs out.
 func (l *Login) Try(ctx context.Context, n NodeSetup, port int) (Survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
 	defer cancel() // closes the connection
@@ -139,7 +139,9 @@ func (l *Login) Try(ctx context.Context, n NodeSetup, port int) (Survey, error) 
 	if err != nil {
 		return Survey{}, err
 	}
-	return sh.survey(n), nil
+	survey := sh.survey(n)
+	survey.Units = sh.units()
+	return survey, nil
 }
 
 // Reach is the result of a connection to the SSH port of a machine.

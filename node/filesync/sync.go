@@ -17,8 +17,10 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/nodefiles"
 	"github.com/clustervision/luna/plan/problem"
 )
@@ -42,6 +44,26 @@ type SyncRequest struct {
 	Timeout  time.Duration `json:"timeout,omitempty" doc:"timeout for each step on a node, in nanoseconds; two minutes if 0"`
 
 	AllowLockout bool `json:"allow_lockout,omitempty" doc:"also make the changes after which the SSH key of this sync cannot log in"`
+	Promoted     bool `json:"promoted,omitempty" doc:"try no draft of a file"`
+	Overrule     bool `json:"overrule,omitempty" doc:"also try the drafts that have failed, or have no result on another node"`
+}
+
+// The drafts in the setups of nodes.
+const (
+	NoDrafts   = "none"
+	OpenDrafts = "open" // those that each node may try
+	AllDrafts  = "all"
+)
+
+// Drafts returns the drafts that the sync tries.
+func (r SyncRequest) Drafts() string {
+	switch {
+	case r.Promoted:
+		return NoDrafts
+	case r.Overrule:
+		return AllDrafts
+	}
+	return OpenDrafts
 }
 
 // SyncResult is the result of a sync for one node. It contains no secrets.
@@ -52,6 +74,7 @@ type SyncResult struct {
 	Problems []string     `json:"problems,omitempty" doc:"files and accounts that the node did not get, and failed reload commands"`
 	Notes    []string     `json:"notes,omitempty" doc:"what Luna has left out on purpose, and missing network cards"`
 	Error    string       `json:"error,omitempty" doc:"reason why the node was not reached, or why the sync has stopped"`
+	Promoted []string     `json:"promoted,omitempty" doc:"files whose drafts have passed on this node"`
 }
 
 // SyncChange is a change of a node.
@@ -78,6 +101,8 @@ func (r SyncRequest) Check() error {
 		return inventory.Errorf(inventory.KindInvalid, "", "", "%d is not a port: write a number from 1 to 65535", r.Port)
 	case r.Parallel < 0 || r.Parallel > MaxParallel:
 		return inventory.Errorf(inventory.KindInvalid, "", "", "parallel cannot be %d: write a number from 1 to %d", r.Parallel, MaxParallel)
+	case r.Promoted && r.Overrule:
+		return inventory.Errorf(inventory.KindInvalid, "", "", "promoted and overrule exclude each other")
 	case r.Timeout < 0:
 		return inventory.Errorf(inventory.KindInvalid, "", "", "the timeout cannot be negative")
 	}
@@ -87,14 +112,13 @@ func (r SyncRequest) Check() error {
 // Run syncs the nodes, and calls done for each node, one call at a time. If ctx ends, the remaining nodes are missed.
 // It returns the final surveys of the nodes.
 func Run(ctx context.Context, setups Setups, login *Login, r SyncRequest, done func(SyncResult)) (surveys []Survey) {
-	r.Port = cmp.Or(r.Port, DefaultPort)
-	r.Timeout = cmp.Or(r.Timeout, DefaultTimeout)
+	s := Syncer{Login: login, Request: r}.withDefaults()
 	var mu sync.Mutex
 	var all errgroup.Group
-	all.SetLimit(cmp.Or(r.Parallel, DefaultParallel))
+	all.SetLimit(s.Request.Parallel)
 	for _, n := range setups.Nodes {
 		all.Go(func() error {
-			applied, survey, err := syncNode(ctx, setups, n, login, r)
+			applied, survey, err := s.syncNode(ctx, setups, n)
 			mu.Lock()
 			defer mu.Unlock()
 			if survey.IsFinal() {
@@ -110,16 +134,53 @@ func Run(ctx context.Context, setups Setups, login *Login, r SyncRequest, done f
 	return surveys
 }
 
-func syncNode(ctx context.Context, setups Setups, n NodeSetup, login *Login, r SyncRequest) (result nodefiles.Result, survey Survey, err error) {
+func (s Syncer) withDefaults() Syncer {
+	s.Request.Port = cmp.Or(s.Request.Port, DefaultPort)
+	s.Request.Timeout = cmp.Or(s.Request.Timeout, DefaultTimeout)
+	s.Request.Parallel = cmp.Or(s.Request.Parallel, DefaultParallel)
+	return s
+}
+
+// syncNode gives a node its setup. Units that a reload command makes fail, and the check of the group, add problems.
+func (s Syncer) syncNode(ctx context.Context, setups Setups, n NodeSetup) (result nodefiles.Result, survey Survey, err error) {
 	setup, err := setups.setup(n)
 	if err != nil {
 		return result, survey, err
 	}
+	err = s.on(ctx, n, setup, func(sh *shell) (err error) {
+		survey = sh.survey(n)
+		before := sync.OnceValue(func() []string { return sh.units().Troubled() })
+		options := optionsOf(sh, n, s.Request)
+		options.Reload = func(command string) (string, error) {
+			before()
+			return sh.reload(command)
+		}
+		if result, err = nodefiles.Apply(sh, setup, options); err != nil || s.Request.DryRun {
+			return err
+		}
+		units, attempts := "", 1
+		if hasReloaded(result) {
+			units, attempts = NewFailures(sh.units().Troubled(), before()), checkAttempts
+		}
+		check, err := sh.check(n.Check, attempts)
+		result.Problems = append(result.Problems, lists.Without([]string{units, check}, []string{""})...)
+		return err
+	})
+	return result, survey, err
+}
+
+func hasReloaded(r nodefiles.Result) bool {
+	return slices.ContainsFunc(r.Changes, func(c nodefiles.Change) bool { return c.Action == nodefiles.Run })
+}
+
+// on calls do with a shell on a node. The login prefers the keys of root in the setup.
+func (s Syncer) on(ctx context.Context, n NodeSetup, setup plan.Setup, do func(*shell) error) error {
+	r := s.Request
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil) // closes the connection
 	silence := time.AfterFunc(r.Timeout, func() { cancel(fmt.Errorf("not done within %v", r.Timeout)) })
 	defer silence.Stop()
-	sh, err := login.preferring(setup).open(ctx, n, SyncRequest{Port: r.Port, Timeout: max(r.Timeout, longestShell)})
+	sh, err := s.Login.preferring(setup).open(ctx, n, SyncRequest{Port: r.Port, Timeout: max(r.Timeout, longestShell)})
 	if err == nil && !r.DryRun {
 		if err = sh.lock(ctx); err == nil {
 			err = sh.watch(r.Timeout)
@@ -128,13 +189,12 @@ func syncNode(ctx context.Context, setups Setups, n NodeSetup, login *Login, r S
 	if err == nil {
 		sh.progress = func() { silence.Reset(r.Timeout) }
 		sh.copyTimeout = min(longestCopy, r.Timeout/4)
-		survey = sh.survey(n)
-		result, err = nodefiles.Apply(sh, setup, optionsOf(sh, n, r))
+		err = do(sh)
 	}
 	if errors.Is(err, nodefiles.ErrLost) && ctx.Err() != nil { // keeps the name of the step
 		err = errors.New(strings.Replace(err.Error(), nodefiles.ErrLost.Error(), context.Cause(ctx).Error(), 1))
 	}
-	return result, survey, err
+	return err
 }
 
 func optionsOf(sh *shell, n NodeSetup, r SyncRequest) nodefiles.Options {
@@ -153,10 +213,16 @@ func resultOf(n NodeSetup, applied nodefiles.Result, err error) SyncResult {
 	for _, c := range applied.Changes {
 		r.Changes = append(r.Changes, SyncChange(c))
 	}
-	switch {
-	case err != nil:
-		r.State = Missed
+	if err != nil {
 		r.Error = err.Error()
+	}
+	return r.withState()
+}
+
+func (r SyncResult) withState() SyncResult {
+	switch {
+	case r.Error != "":
+		r.State = Missed
 	case len(r.Problems) > 0:
 		r.State = Incomplete
 	case len(r.Changes) > 0:

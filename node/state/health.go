@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/history"
@@ -18,7 +19,8 @@ type Health struct {
 	Login    bool     `json:"login,omitempty" doc:"root must be able to log in"`
 	Problems []string `json:"problems,omitempty" doc:"old problems, which the node may still have: lines of incomplete, and keys for their topics"`
 
-	Interfaces []string `json:"interfaces,omitempty" doc:"interfaces that the node must still have, as long as they are configured"`
+	Interfaces  []string `json:"interfaces,omitempty" doc:"interfaces that the node must still have, as long as they are configured"`
+	FailedUnits []string `json:"failed_units,omitzero" doc:"systemd units that may have failed; missing if all may"`
 }
 
 // Lack returns why an installed node is not healthy, or "". isFinal reports that a longer wait cannot help. A problem is final only
@@ -118,6 +120,18 @@ func incomplete(s *inventory.Status) (texts, topics string) {
 		topicLines = append(topicLines, strings.TrimSpace(kind+" "+OneLine(p.Subject)))
 	}
 	return strings.Join(textLines, "\n"), strings.Join(topicLines, "\n")
+}
+
+// SSHDelay is the longest time between the first answer to a ping and the start of the SSH server.
+const SSHDelay = time.Minute
+
+// hasLostSSH reports whether a node lacks its SSH server, and no redeployment has accepted the node like that since.
+func hasLostSSH(inv *inventory.Inventory, s *inventory.Status) bool {
+	if s.SSH.Lost.IsZero() || !s.SSH.Reported.Equal(s.Time) {
+		return false
+	}
+	a := inv.Attempt(s.Node)
+	return a.SSH || a.IsUnsettled() || a.Seen.Before(s.SSH.Lost)
 }
 
 // IsRejected reports whether a redeployment has failed with the present boot of a node. The node may be up.

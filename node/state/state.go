@@ -40,6 +40,7 @@ type NodeState struct {
 	Reported time.Time `json:"reported,omitzero" doc:"time of the last reported stage"`
 	Stage    string    `json:"stage,omitempty" doc:"last reported stage of the boot"`
 	Up       bool      `json:"up,omitempty" doc:"the operating system answers pings; a looping node can be up for some minutes"`
+	NoSSH    bool      `json:"no_ssh,omitempty" doc:"up: the node had an SSH server, and has none in its present boot"`
 	Reason   string    `json:"reason,omitempty" doc:"reason for the state in one line"`
 	Percent  float64   `json:"percent,omitempty" doc:"progress of the download in percent, 0 to 100"`
 	Slower   float64   `json:"slower,omitempty" doc:"slow download: the median speed of the nodes divided by the speed of the node"`
@@ -140,6 +141,9 @@ func (r *Review) State(n *inventory.Node) NodeState {
 	case len(boots) > 0:
 		set(Looping, boots[0].Start, fmt.Sprintf("%d boots, the previous boot ended at %s", len(boots), LastStage(boots[len(boots)-2])))
 		state.Boots = len(boots)
+	case s.Up && hasLostSSH(r.inv, s):
+		set(Up, s.UpSince, "the SSH server has not answered since the boot")
+		state.NoSSH = true
 	case s.Up:
 		set(Up, s.UpSince, "")
 	case !s.UpSince.IsZero() && HasMissedStart(s, r.now):

@@ -49,7 +49,7 @@ func New(inv *inventory.Inventory) *Renderer {
 }
 
 // Sources lists the types of objects on which setups depend.
-var Sources = [...]string{"cluster", "network", "osimage", "group", "node", "switch", "otherdev", "head", "account", "file"}
+var Sources = [...]string{"cluster", "network", "osimage", "group", "node", "switch", "otherdev", "head", "account", "file", "promoted-file"}
 
 // Cache keeps a Renderer until one of the Sources changes. The zero value is ready for use.
 type Cache struct {
@@ -164,7 +164,7 @@ func Needed(inv *inventory.Inventory, n *inventory.Node) bool {
 // node, of a tag in alphabetical order, of the group, and of all nodes.
 func FilesOf(inv *inventory.Inventory, n *inventory.Node) []*inventory.File {
 	byPath := map[string]*inventory.File{}
-	for _, scope := range scopesOf(inv, n) {
+	for _, scope := range ScopesOf(inv, n) {
 		for f := range inv.FilesIn(scope) {
 			if _, path := inventory.SplitFileName(f.Name); byPath[path] == nil {
 				byPath[path] = f
@@ -181,7 +181,7 @@ func FilesOf(inv *inventory.Inventory, n *inventory.Node) []*inventory.File {
 // Gets reports whether f is among the FilesOf a node.
 func Gets(inv *inventory.Inventory, n *inventory.Node, f *inventory.File) bool {
 	_, path := inventory.SplitFileName(f.Name)
-	for _, scope := range scopesOf(inv, n) {
+	for _, scope := range ScopesOf(inv, n) {
 		if first, exists := inv.File(inventory.FileName(scope, path)); exists {
 			return first.ID == f.ID
 		}
@@ -193,15 +193,15 @@ func Gets(inv *inventory.Inventory, n *inventory.Node, f *inventory.File) bool {
 func NodesByScope(inv *inventory.Inventory) map[string][]*inventory.Node {
 	all := map[string][]*inventory.Node{}
 	for n := range inv.Nodes() {
-		for _, scope := range scopesOf(inv, n) {
+		for _, scope := range ScopesOf(inv, n) {
 			all[scope] = append(all[scope], n)
 		}
 	}
 	return all
 }
 
-// scopesOf returns the scopes of a node's files, the most specific first.
-func scopesOf(inv *inventory.Inventory, n *inventory.Node) []string {
+// ScopesOf returns the scopes of a node's files, the most specific first.
+func ScopesOf(inv *inventory.Inventory, n *inventory.Node) []string {
 	scopes := []string{n.Name}
 	for _, tag := range n.Tags {
 		scopes = append(scopes, "@"+tag)

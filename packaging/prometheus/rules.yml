@@ -21,6 +21,14 @@ groups:
           summary: "Nodes without a boot after the command to start: {{ $value }}."
           command: luna why
 
+      - alert: LunaNodesWithoutSSH
+        expr: count without (node) (max without (instance) (luna_cluster_node_problem{state="no-ssh"})) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes that have lost their SSH server in a boot: {{ $value }}."
+          command: luna why
+
       # If no head answers Prometheus, the alert has no label "head".
       - alert: LunaHeadDown
         expr: max without (instance) (luna_peer_up) == 0 or sum without (instance) (up{job=~"luna.*"}) == 0

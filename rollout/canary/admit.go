@@ -90,7 +90,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	own := slices.IndexFunc(obstacles, isOwn)
 	trial := l.trial(f.Target)
 	isProven := l.isProvenFor(trial, f, healthBefore(a, w, f), r)
-	if l.isDraft(f) { // only a canary gets a draft, and only a canary of this group promotes it
+	if l.isDraft(f) || l.triesFiles(f) { // only a canary gets a draft, and only a canary of this group promotes a version
 		isProven = false
 		r.Canaries = max(1, r.Canaries)
 	}
@@ -111,6 +111,9 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	case len(obstacles) < r.Canaries && !isProven:
 		d.verdict = asCanary
 	default: // the canaries have no result yet
+		d.verdict = refuse
+	}
+	if d.verdict == asCanary && l.triesFiles(f) && l.hasFileCanaries(f, r.Canaries) { // with another system
 		d.verdict = refuse
 	}
 	if d.verdict == refuse {
@@ -145,7 +148,7 @@ func (l *Ledger) isProvenFor(t inventory.Trial, f Facts, h state.Health, r TurnR
 	if l.onlyListChanged(t.LogEntry) {
 		return true
 	}
-	digest := outdated.Of(l.inv).Group(f.Group)
+	digest := l.settingsWith(f.Files).Group(f.Group)
 	return slices.Contains(t.Groups, digest) || (f.Change == inventory.ChangesLists && slices.Contains(t.Groups, listsOf(digest)))
 }
 
@@ -203,7 +206,10 @@ func noKexec(t inventory.Trial, running string) string {
 // healthBefore returns what a node must not lose in its turn. What it had earlier counts only if a peer shows that the machine of the
 // administrator has a route and a key.
 func healthBefore(a inventory.Attempt, w TurnWish, f Facts) state.Health {
-	h := state.Health{Problems: a.Problems, Interfaces: w.Interfaces}
+	h := state.Health{Problems: a.Problems, Interfaces: w.Interfaces, FailedUnits: w.FailedUnits}
+	if w.FailedUnits == nil || (a.IsUnsettled() && a.FailedUnits != nil) {
+		h.FailedUnits = a.FailedUnits
+	}
 	wasLockedOut := a.Failure.Check == TestLogin
 	h.Login = w.Login || (a.Login && w.PeerLogin) || wasLockedOut
 	if a.IsUnsettled() {
@@ -228,9 +234,12 @@ func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 	if d.verdict == asCanary {
 		l.enter(a.System, inventory.Canary{Node: f.ID, Name: w.Node, Rollout: r.Rollout, Since: l.Now, Minor: d.onlyKexec})
 	}
+	if d.verdict == asCanary && l.triesFiles(f) {
+		l.beginFiles(&a, f)
+	}
 	a.Rollout = r.Rollout
 	l.hold(a)
-	turn := Turn{Node: w.Node, Kexec: a.Kexec, Health: healthOf(a)}
+	turn := Turn{Node: w.Node, Kexec: a.Kexec, Files: l.files.Names(a.Files), Health: healthOf(a)}
 	turn.Canary = d.verdict != inBatch && canaryIn(l.trial(a.System), f.ID) != nil
 	turn.Resumed = a.Restart && !w.Restart
 	if r.Kexec {
@@ -240,7 +249,7 @@ func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 }
 
 func healthOf(a inventory.Attempt) state.Health {
-	return state.Health{SSH: a.SSH, Login: a.Login, Problems: a.Problems, Interfaces: a.Interfaces}
+	return state.Health{SSH: a.SSH, Login: a.Login, Problems: a.Problems, Interfaces: a.Interfaces, FailedUnits: a.FailedUnits}
 }
 
 // newAttempt returns the record of a turn that begins now. An earlier failure stays until the node is healthy.
@@ -255,7 +264,7 @@ func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f
 	a := inventory.Attempt{
 		Node: f.ID, Revision: last.Revision, Healthy: last.Healthy, Keys: last.Keys, Failure: last.Failure,
 		Began: l.Now, Reported: f.State.Reported, From: cmp.Or(f.State.Version, f.Restored), Restart: w.Restart, Change: f.Change,
-		SSH: h.SSH, Login: h.Login, Problems: h.Problems, Interfaces: h.Interfaces, Unwell: l.isUnwell(w, f),
+		SSH: h.SSH, Login: h.Login, Problems: h.Problems, Interfaces: h.Interfaces, FailedUnits: h.FailedUnits, Unwell: l.isUnwell(w, f),
 	}
 	if w.Login {
 		a.Keys = r.Keys
@@ -319,5 +328,6 @@ func (l *Ledger) assumeReturn(r TurnRequest, turn Turn) {
 	if l.isDraft(f) && !f.Local {
 		l.promote(inventory.Attempt{Rollout: r.Rollout}, f)
 	}
+	l.files.Promote(a.Files)
 	l.attempts[f.ID] = inventory.Attempt{Node: f.ID}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/drafts"
 	"github.com/clustervision/luna/rollout/outdated"
 )
 
@@ -54,6 +55,10 @@ func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 	if result.Outcome == OutcomeRunning {
 		l.hold(a)
 		return
+	}
+	if a.Files != nil && result.Outcome != OutcomeInterrupted {
+		l.finishFiles(a, f, result)
+		a.Files = nil
 	}
 	a.Open, a.Holds, a.Rollout = result.Outcome == OutcomeInterrupted, false, ""
 	l.attempts[f.ID] = a
@@ -136,7 +141,7 @@ func (l *Ledger) proveValues(t *inventory.Trial, a inventory.Attempt, f Facts) {
 	if f.Need != outdated.Current {
 		return
 	}
-	digest := outdated.Of(l.inv).Group(f.Group)
+	digest := l.settingsWith(f.Files).Group(f.Group)
 	if digest == "" || slices.Contains(t.Groups, digest) {
 		return
 	}
@@ -206,7 +211,11 @@ func (l *Ledger) refuseKexec(a inventory.Attempt, result TurnResult) {
 }
 
 // overrule forgets the failures of a node and of its target system. The turns of running rollouts stay.
-func (l *Ledger) overrule(f Facts) {
+func (l *Ledger) overrule(f Facts, chosen Drafts) {
+	n, _ := l.inv.NodeByID(f.ID) // the facts are about this node
+	if g, _ := l.inv.GroupByID(f.Group); chosen.newestFile(g) != 0 {
+		l.files.Overrule(drafts.IDs(l.files.For(n)))
+	}
 	isIdle := func(c inventory.Canary) bool { return !IsBusy(l.attempt(c.Node), l.Now) }
 	for _, b := range append(l.blockers(f), blocker{system: f.Target}) {
 		l.deleteCanaries(b.system, isIdle)

@@ -3,6 +3,7 @@ package canary
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/drafts"
 	"github.com/clustervision/luna/rollout/outdated"
 )
 
@@ -40,8 +42,9 @@ type Facts struct {
 	Target   inventory.System // for a turn
 	Own      string           // the target inventory.Digests.Own
 	IsPinned bool
-	Draft    bool // the target version needs a canary that promotes it for the group
-	Upgrades bool // the target version is a draft, or the node runs neither it nor a newer one
+	Draft    bool           // the target version needs a canary that promotes it for the group
+	Files    []inventory.ID // drafts of files in the target, which need a canary
+	Upgrades bool           // the target version is a draft, or the node runs neither it nor a newer one
 
 	Sent     inventory.Sent // the settings of the present boot; zero if they are unknown
 	Need     outdated.Need
@@ -60,20 +63,34 @@ type Ledger struct {
 	attempts map[inventory.ID]inventory.Attempt
 
 	promotions, rollbacks []inventory.GroupVersion
+	files                 *drafts.Ledger
+	settings              map[string]*outdated.Comparison // results of settingsWith
 
 	listsOnly map[uint64]bool // results of onlyListChanged
 }
 
 // NewLedger returns a Ledger without changes.
 func NewLedger(inv *inventory.Inventory, now time.Time, facts func(node string) (Facts, bool)) *Ledger {
-	return &Ledger{Now: now, inv: inv, facts: facts, proofs: map[string]*inventory.Proof{}, attempts: map[inventory.ID]inventory.Attempt{}, listsOnly: map[uint64]bool{}}
+	return &Ledger{
+		Now: now, inv: inv, facts: facts, proofs: map[string]*inventory.Proof{}, attempts: map[inventory.ID]inventory.Attempt{},
+		files: drafts.Of(inv), settings: map[string]*outdated.Comparison{}, listsOnly: map[uint64]bool{},
+	}
+}
+
+// settingsWith returns the settings of the nodes that get some drafts of files.
+func (l *Ledger) settingsWith(files []inventory.ID) *outdated.Comparison {
+	key := fmt.Sprint(files)
+	if l.settings[key] == nil {
+		l.settings[key] = outdated.Compare(l.inv, files...)
+	}
+	return l.settings[key]
 }
 
 // Handle applies a request. It ignores unknown nodes, because an administrator can delete a node during its turn.
 func (l *Ledger) Handle(r TurnRequest) Turns {
 	for _, name := range r.Overrule {
 		if f, ok := l.facts(name); ok {
-			l.overrule(f)
+			l.overrule(f, r.Drafts)
 		}
 	}
 	for _, result := range r.Results {
@@ -88,12 +105,14 @@ func (l *Ledger) Handle(r TurnRequest) Turns {
 	if r.Plan {
 		return l.plan(r)
 	}
-	return l.admit(r)
+	answer := l.admit(r)
+	answer.PromotedFiles = l.files.Names(l.files.Promoted())
+	return answer
 }
 
 // changes returns the command that stores the changed records. During an upgrade, the records lack the fields of later formats.
 func (l *Ledger) changes() (storable inventory.RecordRollout, _ error) {
-	c := inventory.RecordRollout{Promotions: l.promotions, Rollbacks: l.rollbacks}
+	c := inventory.RecordRollout{Promotions: l.promotions, Rollbacks: l.rollbacks, Files: l.files.Record()}
 	for p := range l.inv.Proofs() {
 		if _, exists := l.inv.Version(p.Version); !exists { // if a build repeats it, it is a new draft
 			l.proof(p.Version).Trials = nil

@@ -32,7 +32,7 @@ type TurnRequest struct {
 	Tests []string `json:"tests,omitempty" maxItems:"8" enum:"login,scheduler" doc:"further tests that the rollout can make"`
 	Keys  string   `json:"keys,omitempty" maxLength:"64" doc:"digest of the public SSH keys of the rollout"`
 
-	Drafts Drafts `json:"drafts,omitempty" doc:"IDs of the drafts that the rollout tries, by the name of the group; needs the role admin"`
+	Drafts Drafts `json:"drafts,omitempty" doc:"IDs of the drafts that the rollout tries, by the name of the group, and the highest ID of the drafts of files, by %GROUP; needs the role admin"`
 
 	Overrule []string     `json:"overrule,omitempty" doc:"nodes for which the heads forget all failures, also those of their target systems"`
 	Results  []TurnResult `json:"results,omitempty" doc:"results of earlier turns"`
@@ -66,7 +66,8 @@ type TurnWish struct {
 	Login     bool `json:"login,omitempty" doc:"the rollout can log in to the node"`
 	PeerLogin bool `json:"peer_login,omitempty" doc:"the rollout can log in to another node in the group, or has the keys that the node has admitted before"`
 
-	Interfaces []string `json:"interfaces,omitempty" maxItems:"1000" doc:"configured interfaces that the node has"`
+	Interfaces  []string `json:"interfaces,omitempty" maxItems:"1000" doc:"configured interfaces that the node has"`
+	FailedUnits []string `json:"failed_units,omitzero" doc:"systemd units that have failed; missing if they are unknown"`
 }
 
 // The outcomes of a TurnResult.
@@ -93,8 +94,9 @@ type TurnResult struct {
 
 // Turns is the answer to a TurnRequest. If a wish has no turn and no obstacle, the rollout reads the node and asks again.
 type Turns struct {
-	Turns     []Turn         `json:"turns,omitempty"`
-	Obstacles []TurnObstacle `json:"obstacles,omitempty"`
+	Turns         []Turn         `json:"turns,omitempty"`
+	Obstacles     []TurnObstacle `json:"obstacles,omitempty"`
+	PromotedFiles []string       `json:"promoted_files,omitempty" doc:"files whose drafts the results have promoted"`
 }
 
 // Turn permits the restart of a node.
@@ -105,6 +107,7 @@ type Turn struct {
 	Resumed bool         `json:"resumed,omitempty" doc:"an earlier rollout has begun the turn"`
 	Kexec   bool         `json:"kexec,omitempty" doc:"the restart may use kexec"`
 	NoKexec string       `json:"no_kexec,omitempty" doc:"why the restart may not use kexec"`
+	Files   []string     `json:"files,omitempty" doc:"files whose drafts the canary gets"`
 	Health  state.Health `json:"health" doc:"what the node needs for its return"`
 }
 

@@ -4,12 +4,23 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 )
 
-// Drafts has the versions that an administrator has chosen for a rollout, by the names of their groups.
+// Drafts has the versions that an administrator has chosen for a rollout, by the names of their groups. Under the key %GROUP, it has
+// the ID up to which the group tries the drafts of files.
 type Drafts map[string]string
+
+// ChooseFiles lets a group try the drafts of files, apart from later ones.
+func (d Drafts) ChooseFiles(group string, newest inventory.ID) { d["%"+group] = fmt.Sprint(newest) }
+
+func (d Drafts) newestFile(g *inventory.Group) inventory.ID {
+	newest, _ := strconv.ParseUint(d["%"+g.Name], 10, 64) // 0 chooses none
+	return inventory.ID(newest)
+}
 
 // For returns the chosen version for a group, as long as it is a draft.
 func (d Drafts) For(inv *inventory.Inventory, g *inventory.Group) (*inventory.ImageVersion, bool) {
@@ -82,6 +93,44 @@ func (l *Ledger) promote(a inventory.Attempt, f Facts) {
 // isDraft returns Facts.Draft after the promotions of this request.
 func (l *Ledger) isDraft(f Facts) bool {
 	return f.Draft && !slices.Contains(l.promotions, inventory.GroupVersion{Group: f.Group, Version: f.Target.Version})
+}
+
+// triesFiles reports whether a node would get drafts of files, after the promotions of this request.
+func (l *Ledger) triesFiles(f Facts) bool { return len(lists.Without(f.Files, l.files.Promoted())) > 0 }
+
+// hasFileCanaries reports whether enough other nodes have got the drafts of files for a node in this request.
+func (l *Ledger) hasFileCanaries(f Facts, canaries int) bool {
+	triers := l.files.Triers(f.Files)
+	return len(triers) >= canaries && !slices.Contains(triers, f.ID)
+}
+
+// beginFiles gives a canary its drafts of files.
+func (l *Ledger) beginFiles(a *inventory.Attempt, f Facts) {
+	a.Files = lists.Without(f.Files, l.files.Promoted())
+	n, _ := l.inv.NodeByID(f.ID) // the facts are about this node
+	newVersion := ""
+	if a.Upgrades {
+		newVersion = a.System.Version
+	}
+	l.files.Begin(n, a.Files, newVersion, l.Now)
+}
+
+// finishFiles ends the trial of the files in a turn that has ended. The heads get no output of a check.
+func (l *Ledger) finishFiles(a inventory.Attempt, f Facts, result TurnResult) {
+	hasOnlyScript := f.Sent.At.After(a.Began) && f.Sent.Files == ""
+	hasGotAll := f.Sent.At.After(a.Began) && f.Sent.Own == f.Own && slices.Equal(a.Files, f.Files)
+	reason := a.Failure.Reason
+	if IsCommand(a.Failure.Check) {
+		reason = "the node has not passed the command of --check"
+	}
+	switch {
+	case result.Outcome == OutcomeHealthy && hasGotAll:
+		l.files.Pass(f.ID, a.Files)
+	case result.Outcome == OutcomeFailed && !a.Failure.NoBoot && !hasOnlyScript && !f.Refuses:
+		l.files.Fail(f.ID, reason, nil)
+	default:
+		l.files.Release(f.ID)
+	}
 }
 
 // promotesElsewhere reports whether a canary tries a proven system only to promote it for another group than that of a node. Its result

@@ -23,9 +23,10 @@ type Standing struct {
 	Restored string `json:"restored,omitempty" doc:"version that the node ran at the time of a restored backup, until its next installation"`
 	Keys     string `json:"keys,omitempty" doc:"digest of the public SSH keys with which a rollout has last logged in"`
 
-	Group  string  `json:"group,omitempty" doc:"group of the node; this and the drafts are missing for a pinned node"`
-	Drafts []Draft `json:"drafts,omitempty" doc:"drafts for the group, the newest first"`
-	Draft  bool    `json:"draft,omitempty" doc:"the target version needs a canary that promotes it for the group"`
+	Group      string       `json:"group,omitempty" doc:"group of the node; this and the drafts are missing for a pinned node"`
+	Drafts     []Draft      `json:"drafts,omitempty" doc:"drafts for the group, the newest first"`
+	Draft      bool         `json:"draft,omitempty" doc:"the target version needs a canary that promotes it for the group"`
+	NewestFile inventory.ID `json:"newest_file,omitempty" doc:"highest ID of the drafts of files that concern the node"`
 
 	Failure string `json:"failure,omitempty" doc:"why the last turn has failed"`
 	Change  string `json:"change,omitempty" doc:"what was new to the failed node: version, settings, values, lists or unknown"`
@@ -84,7 +85,7 @@ func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 			usual = common(usual, p.Problems)
 		}
 		s.Health.Problems = slices.Concat(usual, a.Problems)
-		s.Health.Interfaces = nil // no restart has taken a card that is missing by now
+		s.Health.Interfaces, s.Health.FailedUnits = nil, nil // no restart has caused what is wrong with them by now
 	}
 	return s
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/history"
 	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/drafts"
 	"github.com/clustervision/luna/rollout/outdated"
 )
 
@@ -20,19 +21,20 @@ type View struct {
 	drafts   Drafts
 	ledger   *Ledger
 	review   *state.Review
-	settings *outdated.Comparison
+	settings *outdated.Comparison // with the promoted files
 	known    map[string]Facts
 	samples  map[inventory.ID]Sample
 	warnings func() []Warning
 }
 
 // NewView returns a View for a rollout that tries some drafts, or none.
-func NewView(inv *inventory.Inventory, now time.Time, drafts Drafts) *View {
+func NewView(inv *inventory.Inventory, now time.Time, chosen Drafts) *View {
 	v := &View{
-		inv: inv, drafts: drafts, review: state.NewReview(inv, now, nil), settings: outdated.Compare(inv),
+		inv: inv, drafts: chosen, review: state.NewReview(inv, now, nil),
 		known: map[string]Facts{}, samples: map[inventory.ID]Sample{},
 	}
 	v.ledger = NewLedger(inv, now, v.facts)
+	v.settings = v.ledger.settingsWith(nil)
 	v.warnings = sync.OnceValue(v.findWarnings)
 	return v
 }
@@ -46,7 +48,7 @@ func (v *View) facts(name string) (Facts, bool) {
 		return Facts{}, false
 	}
 	status := state.StatusOf(v.inv, n)
-	f := Facts{ID: n.ID, Group: n.Group, State: v.review.State(n), Local: v.inv.BootsLocally(n), Own: v.settings.Own(n)}
+	f := Facts{ID: n.ID, Group: n.Group, State: v.review.State(n), Local: v.inv.BootsLocally(n)}
 	if len(status.Boots) > 0 {
 		last := status.Boots[len(status.Boots)-1]
 		f.ByFirmware = history.Reached(last, inventory.StageAddress)
@@ -56,10 +58,14 @@ func (v *View) facts(name string) (Facts, bool) {
 	if status.Restored {
 		f.Restored = history.Version(n, status)
 	}
-	f.Target.Settings = v.settings.Shared(n)
 	v.selectVersion(&f, n)
+	if g, _ := v.inv.GroupByID(n.Group); !f.IsPinned && !f.Local {
+		f.Files = drafts.IDs(v.ledger.files.Open(n, f.Target.Version, v.drafts.newestFile(g)))
+	}
+	settings := v.ledger.settingsWith(f.Files)
+	f.Own, f.Target.Settings = settings.Own(n), settings.Shared(n)
 	f.Sent, _ = state.SentTo(n, status)
-	f.Need = v.settings.Need(n)
+	f.Need = settings.Need(n)
 	f.Change = v.change(f)
 	f.Exact = isExact(v.inv.Attempt(n.ID), f)
 	v.known[name] = f
@@ -116,6 +122,9 @@ func (v *View) Standing(n *inventory.Node) *Standing {
 	s := v.ledger.Standing(f, v.sample(n.Group))
 	if g, _ := v.inv.GroupByID(n.Group); !f.IsPinned {
 		s.Group, s.Drafts = g.Name, DraftsOf(v.inv, g)
+		for _, d := range v.ledger.files.For(n) {
+			s.NewestFile = max(s.NewestFile, d.ID)
+		}
 	}
 	s.Warnings = lists.Map(v.WarningsOf(n), func(w Warning) string { return w.Text })
 	return s

@@ -28,9 +28,9 @@ type Comparison struct {
 	deadline time.Time
 }
 
-// Compare returns a Comparison for one request.
-func Compare(inv *inventory.Inventory) *Comparison {
-	return &Comparison{Settings: Of(inv), inv: inv, deadline: time.Now().Add(patience)}
+// Compare returns a Comparison for one request. The nodes would get the promoted files, and the given drafts.
+func Compare(inv *inventory.Inventory, drafts ...inventory.ID) *Comparison {
+	return &Comparison{Settings: Trying(inv, drafts), inv: inv, deadline: time.Now().Add(patience)}
 }
 
 // Need returns the need of a node.
@@ -60,6 +60,19 @@ func (c *Comparison) Need(n *inventory.Node) Need {
 		return Sync
 	}
 	return Current
+}
+
+// Needs returns the need of a node, followed by Sync if the node needs an installation and has older files or accounts as well.
+func (c *Comparison) Needs(n *inventory.Node) []Need {
+	need := c.Need(n)
+	if need != Restart && need != Reinstall {
+		return []Need{need}
+	}
+	sent, _ := state.SentTo(n, state.StatusOf(c.inv, n))
+	if sent.Files == "" || c.isTooSlow(n) || sent.Files == c.Files(n) {
+		return []Need{need}
+	}
+	return []Need{need, Sync}
 }
 
 func (c *Comparison) needBeforePlan(n *inventory.Node, sent inventory.Sent, status *inventory.Status) Need {

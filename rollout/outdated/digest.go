@@ -50,8 +50,9 @@ var last struct {
 	seen *inventory.Inventory // by the last call. Its journal reaches further than that of Settings.inv
 }
 
-// Of returns the Settings of an inventory.
+// Of returns the Settings of an inventory, with its promoted files.
 func Of(inv *inventory.Inventory) *Settings {
+	inv = inv.Promoted()
 	last.Lock()
 	defer last.Unlock()
 	earlier, before := last.Settings, last.seen
@@ -64,6 +65,14 @@ func Of(inv *inventory.Inventory) *Settings {
 		last.inherit(earlier, templates.ReachOf(before, inv))
 	}
 	return last.Settings
+}
+
+// Trying is [Of] for a canary that gets drafts of files. No cache keeps these Settings.
+func Trying(inv *inventory.Inventory, drafts []inventory.ID) *Settings {
+	if len(drafts) == 0 {
+		return Of(inv)
+	}
+	return newSettings(inv.Trying(drafts))
 }
 
 // Release frees the last Settings after a change of many nodes, because they hold a whole earlier inventory.
@@ -108,7 +117,7 @@ func revisionsOf(inv *inventory.Inventory) (all []inventory.Revision) {
 
 // Record returns the record that a node receives its boot script or its plan now. A boot script does not wait for the files.
 func Record(inv *inventory.Inventory, n *inventory.Node, part string, now time.Time) inventory.SentRecord {
-	s := Of(inv)
+	s := Trying(inv, inv.HeldFiles(n))
 	r := inventory.SentRecord{Node: n.ID, Part: part, Boot: inv.FinishedBoots(n.ID), At: now.UTC(), Digests: s.System(n)}
 	r.Machine = inv.StoredStatus(n.ID).Machine
 	r.Shared = s.Shared(n)
@@ -213,7 +222,7 @@ func (s *Settings) Group(group inventory.ID) string {
 func OnlyListChanged(inv *inventory.Inventory, after uint64) bool {
 	changesSetting := func(c inventory.Change) bool {
 		addsOrDeletesNode := c.Object == "node" && (c.Before == nil || c.After == nil)
-		return slices.Contains(sources, c.Object) && !addsOrDeletesNode
+		return slices.Contains(sources, c.Object) && !addsOrDeletesNode && c.Stage != inventory.Drafted
 	}
 	for e := range inv.Entries() {
 		if e.ID <= after {

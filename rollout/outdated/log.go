@@ -33,7 +33,7 @@ type Log struct {
 
 // NewLog returns the Log of an inventory.
 func NewLog(inv *inventory.Inventory) *Log {
-	return &Log{inv: inv, edits: map[*inventory.Change][]Edit{}, indexes: map[*inventory.Entry]index{}, deadline: time.Now().Add(logPatience)}
+	return &Log{inv: inv.Promoted(), edits: map[*inventory.Change][]Edit{}, indexes: map[*inventory.Entry]index{}, deadline: time.Now().Add(logPatience)}
 }
 
 // Query describes the changes that can have caused a problem.

@@ -20,6 +20,7 @@ func (l *Log) indexOf(e *inventory.Entry) index {
 	x := index{changes: e.Changes, byNode: map[inventory.ID][]int{}}
 	for i, c := range e.Changes {
 		switch {
+		case c.Stage == inventory.Drafted: // reaches the nodes with its promotion
 		case c.Object != "node":
 			x.general = append(x.general, i)
 		case c.Before != nil:

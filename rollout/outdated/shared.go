@@ -70,7 +70,11 @@ func (s *Settings) standInDigest(own shape) string {
 		n := s.standIn(own)
 		o := boot.OutlineOf(s.inv, n)
 		o.Plan.Group = "" // groups with equal settings share a canary
-		return s.sum(o.Script(), o.Plan, s.ownFiles.Digest(n), own.files)
+		parts := []any{o.Script(), o.Plan, s.ownFiles.Digest(n), own.files}
+		if g, ok := s.inv.GroupByID(own.group); ok && g.Check != nil { // a canary must have passed it
+			parts = append(parts, *g.Check)
+		}
+		return s.sum(parts...)
 	})
 }
 

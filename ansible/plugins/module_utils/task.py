@@ -217,6 +217,10 @@ class Task:
                 raise
             self.messages.append("there is no %s %s" % (self.noun, self.name))
 
+    def promote_files(self, names):
+        """Promote the drafts of some files, or all drafts for None."""
+        self.write("POST", "/v1/drafts/promote", {"names": names} if names else {})
+
     def write(self, method, path, body=None, repeat=None):
         """Make a change, or a dry run in check mode, and return the response of the API.
 

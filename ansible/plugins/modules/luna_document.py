@@ -40,6 +40,12 @@ options:
         objects, so the task needs a document of the whole cluster.
     type: bool
     default: false
+  promote:
+    description:
+      - Promote the drafts of the files in I(document) without a canary, as C(luna file promote) does. With I(prune), promote all drafts.
+    type: bool
+    default: false
+    version_added: "3.0.0"
 attributes:
   check_mode:
     description: Shows the changes without making them.
@@ -162,6 +168,7 @@ class Document(Task):
             nodes=dict(type="list", elements="dict", options=dict(options_of("node"), name=dict(required=True), interfaces=INTERFACES)),
             document=dict(type="dict"),
             prune=dict(type="bool", default=False),
+            promote=dict(type="bool", default=False),
         ), required_one_of=[("nodes", "document")], no_log=True)  # without no_log, the system log would contain the passwords of the document
         for section in ("bmcsetups", "nodes"):
             objects = (self.module.params["document"] or {}).get(section)
@@ -249,11 +256,13 @@ class Document(Task):
         written = self.write("POST", "/v1/document" + query, self.sent)
         self.entry = max(written.get("entry", 0), 0)
         if not self.changed:
-            self.messages.append("nothing has changed")
+            self.messages.append("no object has changed" if self.params["promote"] else "nothing has changed")
         elif self.check:
             self.messages.append("%d objects would be %s" % (len(self.diffs), "changed" if self.params["state"] == "present" else "deleted"))
         else:
             self.messages.append("%s; `luna undo %d` reverts it" % (written.get("summary") or "changed", self.entry))
+        if self.params["promote"] and (self.params["prune"] or self.sent.get("files")):
+            self.promote_files(None if self.params["prune"] else list(self.sent["files"]))
 
     def present(self):
         """Add and change the objects of the document."""

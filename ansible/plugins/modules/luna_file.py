@@ -9,7 +9,8 @@ short_description: Manage files that nodes get in addition to their osimage
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Adds, changes and deletes a file. Nodes get the file at their next boot, or from a sync.
+  - Adds, changes and deletes a file. Once a node of its groups has come up, the change is a draft, which booting nodes get only after
+    M(clustervision.luna.luna_sync) or with O(promote).
 extends_documentation_fragment:
   - clustervision.luna.head
   - clustervision.luna.fields.file
@@ -28,6 +29,11 @@ options:
   secret_content:
     description: Content of a secret file. Unlike O(content), the value stays out of the logs of Ansible.
     type: str
+  promote:
+    description: Promote the draft of the file without a canary, as C(luna file promote) does. A draft that has failed on a node is refused.
+    type: bool
+    default: false
+    version_added: "3.0.0"
 """
 
 EXAMPLES = r"""
@@ -132,8 +138,16 @@ def access_fields(task: Task, given: Dict[str, Any]) -> Dict[str, Any]:
 
 def main() -> None:
     """Run the module."""
-    task = Task("file", dict(src=dict(type="path"), secret_content=dict(no_log=True), secret=dict(type="bool", no_log=False)),
-                mutually_exclusive=[("content", "src", "secret_content")])
+    options = dict(src=dict(type="path"), secret_content=dict(no_log=True), secret=dict(type="bool", no_log=False), promote=dict(type="bool", default=False))
+    task = Task("file", options, mutually_exclusive=[("content", "src", "secret_content")])
+
+    def promote() -> None:
+        if task.params["promote"]:
+            task.promote_files([task.name])
+
+    def absent() -> None:
+        task.delete()
+        promote()
 
     def present() -> None:
         fields = task.fields()
@@ -144,8 +158,9 @@ def main() -> None:
         if task.params["secret_content"] is not None:
             fields.update(content=task.params["secret_content"], secret=True)
         task.apply(fields)
+        promote()
 
-    task.run(present)
+    task.run(present, absent)
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
   - Does the work of C(luna node sync). The head that receives the request logs in on the nodes with the SSH keys of its user root.
+  - One node tries the drafts of files first, and promotes them if it passes. With the role operator, the task tries no draft.
   - Check mode is a dry run. Diff mode shows the differences of files, but never the content of a secret file.
   - The task fails if a node was missed or has a problem. The remaining nodes are synced nevertheless.
 extends_documentation_fragment:
@@ -36,6 +37,11 @@ options:
     description: Also make the changes after which the SSH key of the head cannot log in. Otherwise such a change is a problem of the node.
     type: bool
     default: false
+  promoted:
+    description: Try no draft of a file.
+    type: bool
+    default: false
+    version_added: "3.0.0"
 """
 
 EXAMPLES = r"""
@@ -51,7 +57,7 @@ msg:
   type: str
   sample: "48 changed, 2 unchanged"
 nodes:
-  description: The result of each node as in the API, with C(node), C(state), C(changes), C(problems), C(notes) and C(error).
+  description: The result of each node as in the API, with C(node), C(state), C(changes), C(problems), C(notes), C(promoted) and C(error).
   returned: if the head has accepted the request
   type: list
   elements: dict
@@ -80,11 +86,14 @@ from ansible_collections.clustervision.luna.plugins.module_utils.task import hea
 Result = Dict[str, Any]
 
 
-def sync(client: Client, params: Dict[str, Any], dry_run: bool) -> List[Result]:
+def sync(module: AnsibleModule, client: Client, dry_run: bool) -> List[Result]:
     """Return the results of the nodes, sorted by name."""
+    params = module.params
     request = dict(dry_run=dry_run, port=params["port"], parallel=params["parallel"], timeout=params["node_timeout"] * 10**9)
-    request["allow_lockout"] = params["allow_lockout"]
-    events = client.job(url("/v1/nodes/%s/sync", ",".join(params["nodes"])), request)
+    request.update(allow_lockout=params["allow_lockout"], promoted=params["promoted"])
+    events = list(client.job(url("/v1/nodes/%s/sync", ",".join(params["nodes"])), request))
+    for text in (e["message"] for e in events if "message" in e):
+        module.warn(text)
     return sorted((e["sync"] for e in events if "sync" in e), key=lambda r: r["node"])
 
 
@@ -111,18 +120,19 @@ def main() -> None:
         parallel=dict(type="int", default=128),
         node_timeout=dict(type="int", default=120),
         allow_lockout=dict(type="bool", default=False),
+        promoted=dict(type="bool", default=False),
     ))
     params = module.params
     if not "".join(params["nodes"]):
         module.fail_json(msg="nodes is empty: write '*' for all nodes", kind="invalid")
     try:
         client = Client(params["server"], params["credential"], params["timeout"], module.warn)
-        preview = sync(client, params, True) if module.check_mode or module._diff else []
-        results = preview if module.check_mode else sync(client, params, False)
+        preview = sync(module, client, True) if module.check_mode or module._diff else []
+        results = preview if module.check_mode else sync(module, client, False)
     except Refused as e:
         module.fail_json(msg=str(e), kind=e.kind)
     missed = [r["node"] for r in results if r["state"] == "missed"]
-    result: Result = dict(changed=any("changes" in r for r in results), nodes=results, missed=missed)
+    result: Result = dict(changed=any("changes" in r or "promoted" in r for r in results), nodes=results, missed=missed)
     if module._diff:
         result["diff"] = dict(prepared="".join(folded(preview, changes)))
     for note in folded(results, lambda r: r.get("notes", [])):

@@ -1,0 +1,80 @@
+package filesync
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/internal/lists"
+	"github.com/clustervision/luna/internal/plural"
+	"github.com/clustervision/luna/plan/nodefiles"
+)
+
+// This file tests whether a node works after a change.
+
+const (
+	// settleTime is the time in which a restarted service must not crash on a canary.
+	settleTime = 2 * time.Second
+	// checkAttempts gives restarted services some seconds to pass the check of their group.
+	checkAttempts = 5
+)
+
+// Units is the state of the systemd units of a node.
+type Units struct {
+	Failed     []string // nil if the node has no systemd
+	Restarting []string // after a failure
+	IsStarting bool     // the system as a whole
+}
+
+// Troubled returns the units that have failed, with those that systemd restarts. It is nil if the node has no systemd.
+func (u Units) Troubled() []string { return append(slices.Clone(u.Failed), u.Restarting...) }
+
+// NewFailures describes the units that have failed and were not troubled before, or returns "". before is nil if it is unknown.
+func NewFailures(units, before []string) string {
+	failed := lists.Without(units, before)
+	if before == nil || len(failed) == 0 {
+		return ""
+	}
+	return plural.Form(len(failed), "the unit "+failed[0]+" has failed", "the units "+plural.List(failed)+" have failed")
+}
+
+func (s *shell) units() (u Units) {
+	output, err := s.call("units")
+	if err != nil {
+		return u
+	}
+	u.Failed = []string{}
+	for line := range strings.Lines(string(output)) {
+		switch state, unit, _ := strings.Cut(strings.TrimSpace(line), " "); state {
+		case "failed":
+			u.Failed = append(u.Failed, unit)
+		case "auto-restart":
+			u.Restarting = append(u.Restarting, unit)
+		case "starting":
+			u.IsStarting = true
+		}
+	}
+	return u
+}
+
+// CheckFailed begins the text about a node that has not passed the check of its group.
+const CheckFailed = "the check of the group has failed"
+
+// check runs the check of a group, which may be "". It returns a problem, or "".
+func (s *shell) check(command string, attempts int) (problem string, _ error) {
+	for ; command != ""; attempts-- {
+		output, err := s.reload(command)
+		switch {
+		case err == nil:
+			return "", nil
+		case errors.Is(err, nodefiles.ErrLost):
+			return "", fmt.Errorf("check of the group: %w", err)
+		case attempts <= 1:
+			return strings.TrimSuffix(fmt.Sprintf("%s: %v: %s", CheckFailed, err, output), ": "), nil
+		}
+		time.Sleep(time.Second)
+	}
+	return "", nil
+}

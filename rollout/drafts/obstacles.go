@@ -1,0 +1,49 @@
+package drafts
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clustervision/luna/internal/finding"
+	"github.com/clustervision/luna/internal/lists"
+	"github.com/clustervision/luna/internal/plural"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Obstacle is a trial that keeps drafts from other nodes.
+type Obstacle struct {
+	inventory.FileTrial // with the present name of its node
+	Files               []inventory.FileDraft
+}
+
+// Obstacles returns the newest trial of each draft that has one.
+func (l *Ledger) Obstacles() (all []Obstacle) {
+	isNamed := map[inventory.ID]bool{}
+	for _, t := range slices.Backward(l.trials) {
+		files := lists.Filter(l.draftsOf(t), func(d inventory.FileDraft) bool { return !isNamed[d.ID] })
+		for _, d := range files {
+			isNamed[d.ID] = true
+		}
+		if n, exists := l.inv.NodeByID(t.Node); exists {
+			t.Name = n.Name
+		}
+		if files != nil {
+			all = append(all, Obstacle{t, files})
+		}
+	}
+	return all
+}
+
+// Warning describes the obstacle, with the way past it.
+func (o Obstacle) Warning() finding.Warning {
+	names := lists.Map(o.Files, func(d inventory.FileDraft) string { return d.Name })
+	subject := plural.Form(len(names), "the draft of "+names[0]+" has", "the drafts of "+plural.List(names)+" have")
+	subjects := finding.Subjects{"nodes": o.Name, "file": names[0]}
+	if o.Failure == "" {
+		text := fmt.Sprintf("%s no result on %s yet, so no other node gets the change. If that command has ended, sync the node", subject, o.Name)
+		return finding.EndingWith(finding.New("unfinished-draft", text, subjects), "luna node sync "+o.Name)
+	}
+	text := fmt.Sprintf("%s failed on %s (%s), so nodes keep the promoted files. Correct the change or undo it, and sync that node. "+
+		"If the cause was elsewhere, add --overrule", subject, o.Name, o.Failure)
+	return finding.EndingWith(finding.New("failed-draft", text, subjects), "luna node sync "+o.Name)
+}
