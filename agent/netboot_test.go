@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/test/agenttest"
 )
 
@@ -103,7 +104,7 @@ func TestNetbootOnce(t *testing.T) {
 	s.answers(0, s.scriptPath(), startsTool)
 	s.prints("why n1", "the node has started netboot entry tool")
 	s.prints("node redeploy n1 --force --dry-run", "the node boots netboot entry tool")
-	setups, err := s.head.Client.Setups(t.Context(), "n[1-2]")
+	setups, err := s.head.Client.Setups(t.Context(), "n[1-2]", filesync.NoDrafts)
 	noError(t, err)
 	if len(setups.Nodes) != 1 || fmt.Sprint(setups.Warnings) != "[skipped, because a netboot entry runs: n1]" {
 		t.Errorf("a sync gets %+v", setups)

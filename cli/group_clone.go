@@ -81,6 +81,9 @@ func copiesOfFiles(ctx context.Context, s *session, to string) (inventory.Object
 	files, err := groupFiles(ctx, s)
 	copies := inventory.Objects[inventory.FileSettings]{}
 	for _, listed := range files {
+		if listed.Draft { // the copy would need no canary
+			return nil, refusef("file", listed.Name, "file '%s' has a draft: sync or promote it before you copy the files", listed.Name)
+		}
 		f, err := s.File(ctx, listed.Name, "", true)
 		if err != nil {
 			return nil, err

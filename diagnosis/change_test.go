@@ -161,6 +161,8 @@ func (s *story) step(text string) {
 		s.do(s.t, s.ago, r)
 	case slices.Contains([]string{"healthy", "failed", "failed-check", "no-boot"}, text):
 		s.record(text)
+	case text == "drafting":
+		s.keepsDrafts = true
 	case text == "rename":
 		s.do(s.t, s.ago, inventory.Rename{Object: "group", Name: "compute", NewName: "cpu"})
 	case text == "undo":

@@ -28,6 +28,7 @@ var now = time.Date(2026, 1, 2, 15, 0, 0, 0, time.UTC)
 
 // cluster has a network with DHCP, an osimage with a version, a group, four nodes and a switch.
 type cluster struct {
+	keepsDrafts bool // otherwise each change of a file is promoted at once
 	*fsm.Machine
 	index uint64
 	facts Facts
@@ -73,8 +74,13 @@ func (c *cluster) do(t testing.TB, ago time.Duration, command inventory.Command)
 		t.Fatal(err)
 	}
 	c.index++
+	before := c.View()
 	if r := c.Apply(&raft.Log{Index: c.index, Data: b}).(inventory.Result); r.Error != nil {
 		t.Fatalf("%s: %v", inventory.Verb(command), r.Error)
+	}
+	promotion, isNeeded := kit.Promotion(before, c.View())
+	if _, isApply := command.(inventory.Apply); isApply && isNeeded && !c.keepsDrafts {
+		c.do(t, ago, promotion)
 	}
 }
 

@@ -13,7 +13,8 @@ func TestNoteAboutChangedSettings(t *testing.T) {
 		"no-account":       "changed: account bob",
 		"mode cluster-var": "changed: file /etc/changed, variable c",
 		"mode local":       "changed: file /etc/changed",
-		"mode script":      "changed: file /etc/changed, postscript of group compute",
+		"mode script":      "changed: postscript of group compute" + "changed: file /etc/changed", // a restart, and a sync
+		"drafting mode":    "",
 		"listed-node":      "changed: interfaces of node node003",
 		"mode 1m":          "",
 		"script node-opts": "changed: kernopts of node node001, postscript of group compute",

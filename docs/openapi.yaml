@@ -1025,6 +1025,13 @@ components:
           type:
             - array
             - "null"
+        file_drafts:
+          description: files with a change that booting nodes do not get yet
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         findings:
           description: the warnings with their codes, once for all heads that report the same problem
           items:
@@ -1237,6 +1244,9 @@ components:
         bmc:
           description: Luna has an address and a login for the BMC of the node
           type: boolean
+        check:
+          description: of the group
+          type: string
         erases:
           description: what the next boot erases, as in the field armed of the status
           type: string
@@ -1559,6 +1569,9 @@ components:
         content:
           description: text of the file, or any bytes as base64:DATA
           type: string
+        draft:
+          description: booting nodes do not get the file in this state yet
+          type: boolean
         link:
           description: target of a symbolic link, instead of a content
           maxLength: 1024
@@ -1614,6 +1627,33 @@ components:
         - reload
         - comment
       type: object
+    FileDraft:
+      additionalProperties: false
+      properties:
+        after:
+          description: new state; null if the object was deleted
+        before:
+          description: previous state; null if the object is new
+        failure:
+          description: why it has failed there; missing while there is no result
+          type: string
+        name:
+          type: string
+        node:
+          description: node that has got the draft, and has not passed
+          type: string
+        object:
+          description: type of the object
+          type: string
+        was:
+          description: previous name of a renamed object
+          type: string
+      required:
+        - object
+        - name
+        - before
+        - after
+      type: object
     FileInfo:
       additionalProperties: false
       properties:
@@ -1642,6 +1682,20 @@ components:
         - secret
         - template
         - link
+      type: object
+    FilePromotion:
+      additionalProperties: false
+      properties:
+        names:
+          description: files, or directories with a final slash; by default all drafts
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        overrule:
+          description: also promote the drafts that have failed on a node, or have no result there
+          type: boolean
       type: object
     FileSettings:
       additionalProperties: false
@@ -1784,6 +1838,12 @@ components:
       properties:
         bmcsetup:
           type: string
+        check:
+          description: shell command that must succeed on a node after each sync and each redeployment
+          maxLength: 4096
+          type:
+            - string
+            - "null"
         comment:
           description: comment
           type:
@@ -1877,6 +1937,7 @@ components:
         - kernopts
         - secureboot
         - disks
+        - check
       type: object
     GroupHardware:
       additionalProperties: false
@@ -2023,6 +2084,12 @@ components:
           type:
             - string
             - "null"
+        check:
+          description: shell command that must succeed on a node after each sync and each redeployment
+          maxLength: 4096
+          type:
+            - string
+            - "null"
         comment:
           description: comment
           type:
@@ -2116,6 +2183,7 @@ components:
         - kernopts
         - secureboot
         - disks
+        - check
       type: object
     HardwareDifference:
       additionalProperties: false
@@ -2406,6 +2474,13 @@ components:
     Health:
       additionalProperties: false
       properties:
+        failed_units:
+          description: systemd units that may have failed; missing if all may
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         interfaces:
           description: interfaces that the node must still have, as long as they are configured
           items:
@@ -3599,12 +3674,13 @@ components:
           description: "for incomplete: the part of the node that has the problem, such as file or bmc"
           type: string
         kind:
-          description: "state of the nodes; incomplete: the boot continued after an error"
+          description: "state of the nodes; no-ssh: they are up, but have lost their SSH server in a boot; incomplete: the boot continued after an error"
           enum:
             - failed
             - looping
             - stalled
             - down
+            - no-ssh
             - incomplete
           type: string
         nodes:
@@ -3698,6 +3774,17 @@ components:
           description: of BOOTIF, or else of the first interface with an address
           format: ip
           type: string
+        check:
+          description: of the group
+          type: string
+        drafts:
+          description: indexes in drafts
+          items:
+            format: int64
+            type: integer
+          type:
+            - array
+            - "null"
         files:
           description: indexes in files
           items:
@@ -3706,6 +3793,10 @@ components:
           type:
             - array
             - "null"
+        group_size:
+          description: number of nodes in the group
+          format: int64
+          type: integer
         held:
           additionalProperties:
             type: string
@@ -3914,6 +4005,9 @@ components:
         next_netboot:
           description: netboot entry that the next boot starts
           type: string
+        no_ssh:
+          description: "up: the node had an SSH server, and has none in its present boot"
+          type: boolean
         outdated:
           description: the node runs an image version that is not its target version
           type: boolean
@@ -5001,6 +5095,22 @@ components:
       required:
         - name
       type: object
+    SetupDraft:
+      additionalProperties: false
+      properties:
+        id:
+          format: int64
+          minimum: 0
+          type: integer
+        name:
+          type: string
+        reload:
+          description: command that a sync runs for the draft
+          type: string
+      required:
+        - id
+        - name
+      type: object
     SetupFile:
       additionalProperties: false
       properties:
@@ -5042,6 +5152,13 @@ components:
           type:
             - array
             - "null"
+        drafts:
+          description: drafts among the files
+          items:
+            $ref: "#/components/schemas/SetupDraft"
+          type:
+            - array
+            - "null"
         files:
           description: rendered files, with their secrets
           items:
@@ -5057,7 +5174,7 @@ components:
             - array
             - "null"
         warnings:
-          description: about settings of these nodes that have failed on a canary
+          description: about settings and drafts of these nodes that have failed on a canary
           items:
             type: string
           type:
@@ -5118,6 +5235,11 @@ components:
         keys:
           description: digest of the public SSH keys with which a rollout has last logged in
           type: string
+        newest_file:
+          description: highest ID of the drafts of files that concern the node
+          format: int64
+          minimum: 0
+          type: integer
         peers:
           description: some other running nodes of the group
           items:
@@ -5424,6 +5546,13 @@ components:
           type:
             - array
             - "null"
+        promoted:
+          description: files whose drafts have passed on this node
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         state:
           description: "incomplete: the node has problems; missed: see error"
           enum:
@@ -5435,6 +5564,48 @@ components:
       required:
         - node
         - state
+      type: object
+    SyncTrial:
+      additionalProperties: false
+      properties:
+        drafts:
+          items:
+            format: int64
+            minimum: 0
+            type: integer
+          minItems: 1
+          type:
+            - array
+            - "null"
+        innocent:
+          description: "failed: the drafts that cannot be the cause"
+          items:
+            format: int64
+            minimum: 0
+            type: integer
+          type:
+            - array
+            - "null"
+        node:
+          type: string
+        outcome:
+          description: "released: the trial has shown nothing"
+          enum:
+            - begun
+            - passed
+            - failed
+            - released
+          type: string
+        overrule:
+          description: "begun: forget the earlier trials of the drafts"
+          type: boolean
+        reason:
+          description: "failed: why"
+          type: string
+      required:
+        - node
+        - drafts
+        - outcome
       type: object
     System:
       additionalProperties: false
@@ -5631,6 +5802,13 @@ components:
       properties:
         canary:
           type: boolean
+        files:
+          description: files whose drafts the canary gets
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         health:
           $ref: "#/components/schemas/Health"
           description: what the node needs for its return
@@ -5695,7 +5873,7 @@ components:
         drafts:
           additionalProperties:
             type: string
-          description: IDs of the drafts that the rollout tries, by the name of the group; needs the role admin
+          description: IDs of the drafts that the rollout tries, by the name of the group, and the highest ID of the drafts of files, by %GROUP; needs the role admin
           type: object
         kexec:
           description: the rollout prefers kexec
@@ -5792,6 +5970,13 @@ components:
     TurnWish:
       additionalProperties: false
       properties:
+        failed_units:
+          description: systemd units that have failed; missing if they are unknown
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         interfaces:
           description: configured interfaces that the node has
           items:
@@ -5833,6 +6018,13 @@ components:
         obstacles:
           items:
             $ref: "#/components/schemas/TurnObstacle"
+          type:
+            - array
+            - "null"
+        promoted_files:
+          description: files whose drafts the results have promoted
+          items:
+            type: string
           type:
             - array
             - "null"
@@ -6061,6 +6253,9 @@ components:
           type:
             - array
             - "null"
+        draft:
+          description: the change has made drafts of files, which booting nodes do not get yet
+          type: boolean
         entry:
           description: number of the log entry, for undo; 0 after a dry run or if nothing changed
           format: int64
@@ -7194,6 +7389,84 @@ paths:
       summary: Apply a document; if one change is refused, nothing is changed
       tags:
         - document
+  /v1/drafts:
+    get:
+      description: "Role: reader"
+      operationId: get-drafts
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: "#/components/schemas/FileDraft"
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: List the changes of files that booting nodes do not get yet
+      tags:
+        - drafts
+  /v1/drafts/promote:
+    post:
+      description: "Role: admin"
+      operationId: post-drafts-promote
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/FilePromotion"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Promote the drafts of files without a canary
+      tags:
+        - drafts
+  /v1/drafts/trials:
+    post:
+      description: "Role: admin"
+      operationId: post-drafts-trials
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/SyncTrial"
+        required: true
+      responses:
+        "204":
+          description: No Content
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Record that a sync tries drafts on a node, or its result
+      tags:
+        - drafts
   /v1/events:
     get:
       description: "Role: reader"
@@ -7402,6 +7675,13 @@ paths:
           schema:
             description: "the name is a path: show the file that this node gets there, with the rendered content"
             type: string
+        - description: show the promoted state in place of a draft
+          explode: false
+          in: query
+          name: promoted
+          schema:
+            description: show the promoted state in place of a draft
+            type: boolean
         - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
@@ -9641,6 +9921,17 @@ paths:
           schema:
             description: name, hostlist such as node[001-003,007], @tag or %group
             type: string
+        - description: "drafts in place of the promoted files: none by default; open: those that each node may try"
+          explode: false
+          in: query
+          name: drafts
+          schema:
+            description: "drafts in place of the promoted files: none by default; open: those that each node may try"
+            enum:
+              - none
+              - open
+              - all
+            type: string
       responses:
         "200":
           content:
@@ -9659,7 +9950,7 @@ paths:
         - nodes
   /v1/nodes/{name}/sync:
     post:
-      description: "Role: admin"
+      description: "Role: operator"
       operationId: post-nodes-name-sync
       parameters:
         - in: path
@@ -9679,6 +9970,9 @@ paths:
                 dry_run:
                   description: change nothing, and report what differs
                   type: boolean
+                overrule:
+                  description: also try the drafts that have failed, or have no result on another node
+                  type: boolean
                 parallel:
                   description: maximum number of concurrent connections to nodes; 128 if 0
                   format: int64
@@ -9687,6 +9981,9 @@ paths:
                   description: port of sshd on the nodes; 22 if 0
                   format: int64
                   type: integer
+                promoted:
+                  description: try no draft of a file
+                  type: boolean
                 timeout:
                   description: timeout for each step on a node, in nanoseconds; two minutes if 0
                   format: int64

@@ -44,6 +44,8 @@ type state struct {
 	Accounts  []inventory.Account
 	Files     []inventory.File
 	Netboots  []inventory.Netboot
+	Promoted  []inventory.PromotedFile
+	Staging   []inventory.Staging
 	Uploads   []inventory.Upload
 }
 
@@ -140,6 +142,10 @@ func (s *state) add(r *record) error {
 		return appendJSON(&s.Uploads, r)
 	case "used-address":
 		return appendJSON(&s.Used, r)
+	case "promoted-file":
+		return appendJSON(&s.Promoted, r)
+	case "staging":
+		return appendJSON(&s.Staging, r)
 	case "redfish":
 		return appendJSON(&s.Redfish, r)
 	}

@@ -27,6 +27,10 @@ func objectStories() []string {
 		"upload tool start once undo undo once card undo no-card once card delete undo once undo:1 delete-tool restore lose-upload delete-tool tick",
 		"tool harmless disk begin write installed wipe once start start undo installer once start netboot always restore",
 		"tool partscript always start begin write success wipe begin write success 1m script -1s started 2s started",
+		// Drafts of files, and SSH servers.
+		"accounts files" + boot + "other-files promote-files undo undo files sync-promotes other-files boot-promotes stale-trials undo:2",
+		"accounts files" + boot + "other-files promote-files files undo:1 secret-file promote-files undo files rename-user undo restore",
+		boot + "files promote-files other-files sync-promotes lost-ssh" + boot + "lost-ssh card files",
 		// DHCP in an IPv6 network.
 		"dhcp6 undo dhcp6 delete",
 		// Shared BMCs.
@@ -107,6 +111,10 @@ var objectDocuments = map[string]string{
 	"fixed":          `{"nodes": {"n1": {"group": "compute", "mac": "52:54:00:00:00:01", "interfaces": {"BOOTIF": {"4": "10.30.77.7"}}}}}`,
 	"range":          `{"networks": {"cluster": {"dhcp_range": "10.30.77.7-10.30.77.8"}}}`,
 	"no-range":       `{"networks": {"cluster": {"dhcp_range": "10.30.8.1-10.30.8.9"}}}`,
+	"files":          `{"files": {"/a": {"content": "1"}, "%compute:/a": {"content": "1"}, "@gpu:/a": {"content": "1"}, "n1:/a": {"content": "1"}}}`,
+	"other-files": `{"files": {"/a": {"content": "2"}, "%compute:/b": {}, "@gpu:/a": {"content": "2"}}, "nodes": {"n1": {"tags": ["gpu"]}},
+		"groups": {"compute": {"check": "true"}}}`,
+	"secret-file": `{"files": {"/a": {"content": "3", "secret": true}}}`,
 	"accounts": `{"accounts": {"ann": {"uid": 1000, "group": "staff"}, "staff": {"gid": 2000, "members": ["ann", "bob", "root"]}, "root": {}},
 		"files": {"/a": {"owner": "ann:staff"}, "/b": {"owner": "root:ann"}, "/c": {}}}`,
 }

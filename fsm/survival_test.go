@@ -17,7 +17,7 @@ import (
 
 // otherTables have nothing that the heads have learned about a node or its machine: they have the settings of administrators and the
 // owners of their addresses, the images, and the records of the cluster. A retired address waits for heads, and not for a machine.
-const otherTables = `account bmcsetup cluster file group netboot network node osimage otherdev switch address
+const otherTables = `account bmcsetup cluster file group netboot network node osimage otherdev promoted-file switch address
 	version deleted-version image-test upload
 	credential derived head invite log receipt retired sequence`
 

@@ -18,7 +18,7 @@ import (
 var update = flag.Bool("update", false, "write the list of the fields of a new format; never replaces a list")
 
 // tableSince maps the tables that are newer than format 1 to their first format.
-var tableSince = map[string]int{tAccount: 6, tFile: 6, tHardware: 8, tRedfish: 8, tProof: 9, tAttempt: 9, tTest: 9, tUsed: 10, tNetboot: 10, tUpload: 10}
+var tableSince = map[string]int{tAccount: 6, tFile: 6, tHardware: 8, tRedfish: 8, tProof: 9, tAttempt: 9, tTest: 9, tUsed: 10, tNetboot: 10, tUpload: 10, tPromoted: 12, tStaging: 12}
 
 // TestStoredFields verifies that the fields of the records and the commands of each format never change.
 func TestStoredFields(t *testing.T) {

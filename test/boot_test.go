@@ -187,6 +187,7 @@ func redeployByKexec(t *testing.T, h *site.Head, m *lab.Machine, key, root, boot
 	ctx, node := labtest.Context(t, bootTimeout), m.Name()
 	_, err := h.LunaIn(ctx, "boot="+boot+"\n", "file", "set", "/etc/site.conf", "-")
 	must(t, err)
+	luna(t, h, "file", "promote")
 	luna(t, h, "node", "set", node, "kernopts=site.boot="+boot)
 	luna(t, h, "group", "set", "bonded", "root="+root)
 	_, err = m.Run(ctx, "systemctl start ssh") // the login prompt does not wait for sshd

@@ -35,11 +35,12 @@ func TestEachStoredTextIsClassified(t *testing.T) {
 	}
 	for _, match := range texts {
 		table, field := match[1], match[2]
-		isSecret := secretFields[field] != harmless
+		isDigest := field == "check" && table != "group"
+		isSecret := secretFields[field] != harmless && !isDigest
 		if isSecret == slices.Contains(reviewed[table], field) {
 			t.Errorf("%s: add the field either to secretFields or to testdata/harmless.txt", match[0])
 		}
-		if isSecret && !slices.Contains(append([]string{"cluster", "bmc-login"}, namedObjects...), table) {
+		if isSecret && !slices.Contains(append([]string{"cluster", "bmc-login", "promoted-file"}, namedObjects...), table) {
 			t.Errorf("%s: eachObject does not visit the table", match[0])
 		}
 		if !isSecret && slices.ContainsFunc(inventory.FieldsOf(table), func(f inventory.Field) bool { return f.Name == field && f.Secret }) {

@@ -91,8 +91,8 @@ func TestNodeBreaksTheListOfAnotherNode(t *testing.T) {
 		`"n3":{"group":"g","vars":{"rack":"3"}}`: "",
 	} {
 		got := review(t, m, document(t, "", `"nodes":{`+change+`}`))
-		if !strings.Contains(got, want) || want == "" && got != "" || strings.HasPrefix(got, "refused") {
-			t.Errorf("%s: %q, want a warning with %q", change, got, want)
+		if !strings.Contains(got, want) || (want == "") != (got == "") || strings.HasPrefix(got, "refused") != (want != "") {
+			t.Errorf("%s: %q, want a refusal with %q", change, got, want)
 		}
 	}
 }

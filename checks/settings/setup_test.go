@@ -24,8 +24,8 @@ func TestFilesAndAccounts(t *testing.T) {
 		`"accounts":{"nosuch":{"members":["root"]}}`:                                              "account 'nosuch' has no effect in osimage 'o'",
 		`"files":{"/k":{"owner":"munge:102"}}`:                                                    "",
 		`"files":{"/k":{"owner":"munge:nosuch"}}`:                                                 "nodes will not get file '/k', because no osimage and no account has a gid for its owner 'nosuch'",
-		`"nodes":{"n3":{"group":"h"}}`:                                                            `/rack:1: the template fails for node 'n3'`,
-		`"groups":{"g":{"vars":{}}}`:                                                              `/rack:1: the template fails for node 'n1'`,
+		`"nodes":{"n3":{"group":"h"}}`:                                                            `refused: nothing was changed, because afterwards /rack:1: the template fails for node 'n3'`,
+		`"groups":{"g":{"vars":{}}}`:                                                              `refused: nothing was changed, because afterwards /rack:1: the template fails for node 'n1'`,
 		`"files":{"/rack":{"content":"\n{{.Vars.row}}"}}`:                                         `refused: /rack:2: the template fails for node 'n1'`,
 		`"files":{"%h:/new":{"content":"{{.Vars.later}}","template":true}}`:                       "",
 		// An export can have a template that an earlier change has broken, but no syntax error.

@@ -18,8 +18,8 @@ const (
 	loginInterval = 10 * time.Second
 	// troubleTime is how long a boot may show a problem, because the installer repeats a failed step.
 	troubleTime = 30 * time.Second
-	// startTime is how long a node that admits the login may need to start its units.
-	startTime = 3 * time.Minute
+	// longestStart is how long a node that admits the login may need to start its units.
+	longestStart = 3 * time.Minute
 	// quietTime is how long an installed canary may lack something before the progress says so.
 	quietTime = 10 * time.Second
 )
@@ -108,7 +108,7 @@ func (t *turn) watch(ctx context.Context, w *watch, now time.Duration, isLast bo
 	if t.survey.Units.Failed == nil { // no login has shown the units yet
 		w.started = now
 	}
-	t.awaitsStart = !isLast && now-w.started < startTime
+	t.awaitsStart = !isLast && now-w.started < longestStart
 	earlier := t.failedTest()
 	lack := t.lacks(ctx)
 	if lack == nil || !t.Canary || ctx.Err() != nil {

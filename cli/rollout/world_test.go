@@ -27,6 +27,7 @@ import (
 	"github.com/clustervision/luna/node/state"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/rollout/canary"
+	"github.com/clustervision/luna/rollout/drafts"
 	"github.com/clustervision/luna/rollout/outdated"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -217,8 +218,18 @@ func (w *world) remove(object, name string) {
 	})
 }
 
-// setFile changes a file of all nodes. The first word of the content is the fault that the file causes.
+// setFile is draftFile with a promotion.
 func (w *world) setFile(content string) {
+	w.draftFile(content)
+	w.locked(func() {
+		if c, _, _ := drafts.Promotion(w.machine.View(), nil, true); c.Promoted != nil {
+			w.do(c)
+		}
+	})
+}
+
+// draftFile changes a file of all nodes. The first word of the content is the fault that the file causes.
+func (w *world) draftFile(content string) {
 	w.logf("file %q", content)
 	w.locked(func() { w.epoch++ })
 	w.apply(fmt.Sprintf(`{"files": {"/etc/site": {"content": %q}}}`, content))
@@ -323,7 +334,7 @@ func (w *world) host(name string) *host {
 func (w *world) wanted(h *host) system {
 	inv := w.machine.View()
 	n, _ := inv.Node(h.name)
-	f, _ := inv.File("/etc/site")
+	f, _ := inv.Trying(inv.HeldFiles(n)).File("/etc/site")
 	image, _ := inv.OSImage("compute")
 	cluster, _ := inv.Cluster()
 	s := system{version: history.NewTarget(inv).Of(n), file: f.Content, options: image.KernOpts}
@@ -622,6 +633,7 @@ func (p *process) Deployments(ctx context.Context, nodes string, _ bool, drafts 
 		standing := view.Standing(n)
 		hasBMC := !strings.HasPrefix(s.Name, "spare") && !p.host(s.Name).noBMC
 		all = append(all, api.Deployment{State: s, Target: standing.System.Version, BMC: hasBMC, Standing: standing, Rollback: p.advice, IsAdmin: !p.isOperator})
+		all[len(all)-1].Check = filesync.Locate(inv, n).Check
 	}
 	return all, err
 }
@@ -777,6 +789,10 @@ func (p *process) LogIn(ctx context.Context, d api.Deployment) (survey filesync.
 			survey = filesync.Survey{Node: d.State.Name, Cards: []string{"eno1"}, Missing: []string{"ib0"}, Absent: []string{"ib0"}}
 		default:
 			survey = filesync.Survey{Node: d.State.Name, Cards: []string{"eno1", "ib0"}, Present: []string{"ib0"}}
+			survey.Units.Failed = []string{"old.service"}
+			if h.has("unit") {
+				survey.Units.Failed = append(survey.Units.Failed, "slurmd.service")
+			}
 		}
 	})
 	return survey, err

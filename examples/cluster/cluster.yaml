@@ -31,10 +31,12 @@ groups:
     kernopts: console=tty0 console=ttyS0,115200
     interfaces:
       BOOTIF: {"4": cluster}
+    check: findmnt /home && findmnt /opt && scontrol show slurmd   # each sync and each redeployment runs this on the nodes
     vars+:
       slurm_node: CPUs=1                    # the hardware, as `slurmd -C` prints it. Nodes with this variable are in Slurm
   login:
     osimage: compute
+    check: findmnt /home && findmnt /opt
     kernopts: console=tty0 console=ttyS0,115200
     interfaces:
       BOOTIF: {"4": cluster}

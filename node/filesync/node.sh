@@ -214,6 +214,7 @@ waits_for_network() {
 # units prints the state and the name of each unit that has failed, or that systemd restarts after a failure. The units of sessions and
 # jobs fail for their own reasons. It fails without systemd.
 units() {
+	[ -d /run/systemd/system ] || return 1
 	list=$(timeout 20 systemctl list-units --state=failed,auto-restart --plain --no-legend --full) || return
 	case $(timeout 20 systemctl is-system-running) in initializing | starting) echo starting ;; esac
 	printf '%s\n' "$list" | while read -r unit _ _ state _; do

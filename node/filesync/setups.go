@@ -43,6 +43,7 @@ type NodeSetup struct {
 	Unrendered []string   `json:"unrendered,omitempty" doc:"paths of the files whose templates have failed"`
 	Problems   []string   `json:"problems,omitempty" doc:"errors of these templates"`
 	Drafts     []int      `json:"drafts,omitempty" doc:"indexes in drafts"`
+	GroupSize  int        `json:"group_size,omitempty" doc:"number of nodes in the group"`
 	Check      string     `json:"check,omitempty" doc:"of the group"`
 
 	Held map[string]string `json:"held,omitempty" doc:"reload commands of these templates, each with a path; the commands must not run"`
@@ -72,7 +73,9 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node, draftsOf func(*i
 		v := all.viewFor(inv, draftsOf(n), views)
 		setup, problems := v.renderer.Setup(n)
 		node := Locate(inv, n)
-		node.Drafts = v.drafts
+		if node.Drafts = v.drafts; v.drafts != nil {
+			node.GroupSize = inv.CountNodes(n.Group)
+		}
 		node.Unrendered = setup.Unrendered
 		node.Problems = problems
 		node.Held = heldReloads(v.inv, n, setup.Unrendered)

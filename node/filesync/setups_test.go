@@ -47,7 +47,7 @@ func TestCollect(t *testing.T) {
 	}
 	inv := m.View()
 	all := slices.Collect(inv.Nodes())
-	collected, err := Collect(inv, all)
+	collected, err := Collect(inv, all, func(*inventory.Node) []inventory.FileDraft { return nil })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -163,7 +163,8 @@ func checkChange(before, after *site, name, document string) int {
 	case inv.BootsLocally(after.node(name)): // installs nothing
 	case script == oldScript && plan == oldPlan && files == oldFiles:
 		// The boot script for GRUB and the plan for a later version can differ, too.
-		isElsewhere := strings.Contains(document, "secureboot")
+		// A new check needs a canary that has passed it.
+		isElsewhere := strings.Contains(document, "secureboot") || strings.Contains(document, `"check"`)
 		if need != outdated.Current || (verdict != "batch" && !isElsewhere) {
 			t.Errorf("%s: %s gets the same as before, but needs %q as %s", document, name, need, verdict)
 		}

@@ -90,9 +90,14 @@ func (s *site) do(c inventory.Command) {
 	}
 }
 
+// apply also promotes the changed files.
 func (s *site) apply(document string) {
 	s.t.Helper()
+	before := s.machine.View()
 	s.do(inventory.Apply{Document: kit.Document(document)})
+	if c, isNeeded := kit.Promotion(before, s.machine.View()); isNeeded {
+		s.do(c)
+	}
 }
 
 func versionID(number int) string { return fmt.Sprintf("%016x", number) }

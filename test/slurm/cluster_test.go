@@ -169,25 +169,22 @@ func (c *cluster) checkNodes(ctx context.Context) {
 	}
 }
 
-// checkTypo verifies that a wrong key in slurm.conf stops no service, that a wrong value is reported, and that a changed sshd_config
-// takes effect.
+// checkTypo verifies that a wrong key or value in slurm.conf stays a draft and stops no service, and that a changed sshd_config takes effect.
 func (c *cluster) checkTypo(ctx context.Context) {
-	const update = "luna file set / site/files; luna node sync node001,login01"
-	c.run(ctx, "cp -r site good; echo ProctrakType=x >>site/files/etc/slurm/slurm.conf.tmpl; echo Banner /etc/debian_version >>site/files/etc/ssh/sshd_config.d/cluster.conf")
-	for _, command := range []string{update, "site/configure-head"} {
-		if out, err := c.try(ctx, command); err == nil {
-			c.t.Errorf("%s accepts a wrong slurm.conf:\n%s", command, out)
-		}
-	}
-	c.run(ctx, "systemctl is-active slurmctld; ssh node001 systemctl is-active slurmd")
+	const (
+		update = "luna file set / site/files; luna node sync node001,login01"
+		works  = "site/configure-head; systemctl is-active slurmctld; ssh node001 systemctl is-active slurmd; ssh node001 cat /etc/slurm/slurm.conf | diff - /etc/slurm/slurm.conf"
+	)
+	c.run(ctx, "echo Banner /etc/debian_version >>site/files/etc/ssh/sshd_config.d/cluster.conf; cp -r site good; "+update)
 	c.run(ctx, "until ssh login01 true 2>&1 | grep -q '^[0-9]'; do sleep 1; done")
-	c.run(ctx, "cp -r good/files site; sed -i s,cons_tres,cons_tress, site/files/etc/slurm/slurm.conf.tmpl")
-	for _, command := range []string{update, "site/configure-head"} {
-		if out, err := c.try(ctx, command); err == nil {
-			c.t.Errorf("%s does not notice that Slurm has stopped:\n%s", command, out)
+	for _, typo := range []string{"$aProctrakType=x", "s,cons_tres,cons_tress,"} {
+		c.run(ctx, "cp -r good/files site; sed -i '"+typo+"' site/files/etc/slurm/slurm.conf.tmpl")
+		if out, err := c.try(ctx, update); err == nil {
+			c.t.Errorf("the sync accepts %s in slurm.conf:\n%s", typo, out)
 		}
+		c.run(ctx, works)
 	}
-	c.run(ctx, "cp -r good/files site; "+update+"; site/configure-head; ssh node001 systemctl is-active slurmd; ! ssh login01 systemctl is-active slurmd")
+	c.run(ctx, "cp -r good/files site; "+update+"; "+works+"; ! ssh login01 systemctl is-active slurmd")
 }
 
 // asUser runs a command on the login node, for a user who comes from beyond the campus router with a password.

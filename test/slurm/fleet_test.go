@@ -34,7 +34,7 @@ luna osimage build compute
 
 // addBMCs gives the nodes of the example their BMCs.
 const addBMCs = `luna bmcsetup add base -u admin -p sesame
-luna group set compute BMC=cluster bmcsetup=base
+luna group set compute BMC=cluster bmcsetup=base check='systemctl is-active slurmd' # they mount nothing
 luna node delete node001
 `
 

@@ -56,7 +56,7 @@ type restartCase struct {
 
 func TestNoLoadedKernelStays(t *testing.T) {
 	c := newCluster(t, 1, 2, false)
-	setups, err := c.client().Setups(t.Context(), "*")
+	setups, err := c.client().Setups(t.Context(), "*", filesync.NoDrafts)
 	c.must(err)
 	for i, n := range c.nodes { // bash and dash
 		c.must(os.MkdirAll(n.root+"/usr/local/sbin", 0o755))

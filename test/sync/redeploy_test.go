@@ -22,6 +22,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 	"github.com/clustervision/luna/test/site"
@@ -267,7 +268,7 @@ func TestBusyNode(t *testing.T) {
 	const uid = 3999999999
 	c.write("node001-root/etc/login.defs", fmt.Sprintln("UID_MIN", uid))
 	c.write("node001-root/etc/passwd", read(c.path("node001-root/etc/passwd"))+fmt.Sprintf("alice:x:%d:100::/:/bin/sh\n", uid))
-	setups, err := c.client().Setups(t.Context(), "node001")
+	setups, err := c.client().Setups(t.Context(), "node001", filesync.NoDrafts)
 	c.must(err)
 	machines := c.startMachines()
 	c.addRestartPrograms()

@@ -45,7 +45,14 @@ tests:
         values: '1x60'
       - series: 'luna_cluster_node_problem{job="luna", instance="a", node="n2", state="down"}'
         values: '1x60'
+      - series: 'luna_cluster_node_problem{job="luna", instance="a", node="n3", state="no-ssh"}'
+        values: '1x60'
     alert_rule_test:
+      - eval_time: 6m
+        alertname: LunaNodesWithoutSSH
+        exp_alerts:
+          - exp_labels: {job: luna, severity: warning, state: no-ssh}
+            exp_annotations: {summary: "Nodes that have lost their SSH server in a boot: 1.", command: luna why}
       - eval_time: 6m
         alertname: LunaNodesNotStarted
         exp_alerts:

@@ -294,6 +294,9 @@ options:
   disks:
     description: "Disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID, such as [{match: {transport: nvme}, partitions: [{mount: /scratch, filesystem: xfs}]}]. An empty text unsets it."
     type: str
+  check:
+    description: "Shell command that must succeed on a node after each sync and each redeployment. An empty text unsets it."
+    type: str
   vars:
     description: "Variables for the templates of files, with priority over those of the cluster."
     type: dict

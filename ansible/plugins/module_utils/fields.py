@@ -111,6 +111,7 @@ FIELDS = {
         "kernopts": ("str", False, False),
         "secureboot": ("str", True, False),
         "disks": ("str", True, False),
+        "check": ("str", True, False),
         "vars": ("dict", False, False),
         "netboot": ("str", True, False),
     },
