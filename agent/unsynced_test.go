@@ -49,6 +49,7 @@ func TestChangeNamesItsSync(t *testing.T) {
 		{"node set n2 tags=gpu", "n2"},
 		{"cluster set vars.rack=1", ""},
 		{"file add /rack content={{.Vars.rack}} template=yes", both},
+		{"file promote", both},
 		{"node set n1 vars.rack=1", ""},
 		{"group set g vars.rack=2", "n2"},
 		{"group set g vars.unused=2", ""},

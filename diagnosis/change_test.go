@@ -98,7 +98,7 @@ var otherWords = map[string]string{
 	"move":      `{"nodes": {"node001": {"group": "gpu"}, "node002": {"group": "gpu"}, "node003": {"group": "gpu"}, "node004": {"group": "gpu"}}}`,
 	"no-group":  `delete {"groups": {"compute": {}}}`,
 	"root":      `{"accounts": {"root": {}}}`,
-	"setup":     `{"files": {"/etc/s": {}}, "nodes": {"node009": {"group": "compute"}}}`,
+	"setup":     `{"files": {"node001:/etc/s": {}}, "nodes": {"node009": {"group": "compute"}}}`,
 }
 
 // story plays changes, and boots of node001.
@@ -255,8 +255,8 @@ func TestAllChangesThatReachedTheNode(t *testing.T) {
 
 func TestChangesBeforeAMissingSSHServer(t *testing.T) {
 	for name, tc := range map[string]struct{ words, blamed, has, lacks string }{
-		"a pack and a file":         {"2h pack cluster-file 2m", "pack cluster-file", "luna undo 6", ""},
-		"a good pack and a file":    {"2h pack 2h cluster-file 2m", "cluster-file", "luna undo 6", "version"},
+		"a pack and a file":         {"2h pack cluster-file 2m", "pack cluster-file", "luna undo 7", ""},
+		"a good pack and a file":    {"2h pack 2h cluster-file 2m", "cluster-file", "luna undo 7", "version"},
 		"only short boots":          {"2m bmc-address pack 2m", "pack", "luna osimage rollback compute", "undo"},
 		"long boots with the fault": {"2h pack 3h 3h 2m", "pack", "luna osimage rollback compute", ""},
 		"a day with the version":    {"2h pack 25h 2m", "", "", "version"},
@@ -280,7 +280,7 @@ func TestChangesBeforeAMissingSSHServer(t *testing.T) {
 		"the old group is gone":     {"2h move no-group 2m", "move no-group", "", ""},
 		"a new name of the group":   {"2h rename mode 2m", "mode", "", ""},
 		"a pack during a pin":       {"1m pin 2h pack unpin 2m", "unpin", "", ""},
-		"an undo that deletes more": {"2h setup 2m", "setup", "luna log file//etc/s --diff", "luna undo"},
+		"an undo that deletes more": {"2h setup 2m", "setup", "luna log file/node001:/etc/s --diff", "luna undo"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			words := strings.Fields(tc.words)

@@ -71,8 +71,11 @@ func recordReport(tx *inventory.Tx, n *inventory.Node, s inventory.NodeStatus) {
 	status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 	tx.Put(&status)
 	learnFromStatus(tx, n, stored, s.Status)
-	if s.Stage == plan.StageSuccess && !s.Failed && !predates(tx, formatGroupVersions) {
+	isInstalled := s.Stage == plan.StageSuccess && !s.Failed
+	if (isInstalled || status.Up) && !predates(tx, formatFileDrafts) {
 		tx.MarkGroupInUse(n.Group)
+	}
+	if isInstalled && !predates(tx, formatGroupVersions) {
 		if v, exists := tx.Version(history.Version(n, &status)); exists && !v.InUse {
 			markInUse(tx, v.Image)
 		}

@@ -16,6 +16,9 @@ func TestDraftsOfFiles(t *testing.T) {
 	apply := func(text string) inventory.Command { return inventory.Apply{Document: kit.Document(text)} }
 	expect := func(c inventory.Command, want string) {
 		t.Helper()
+		if refusal, _, _ := a.site.Preview(inventory.Envelope{Command: c}); refusal.Error != nil {
+			t.Fatal(refusal.Error)
+		}
 		a.send(c)
 		var got []string
 		for f := range a.site.View().Promoted().Files() {
@@ -38,11 +41,11 @@ func TestDraftsOfFiles(t *testing.T) {
 		a.act(word)
 	}
 	expect(apply(`{"files": {"%compute:/x": {"content": "2"}, "n1:/x": {"content": "own", "owner": "root"}}}`), "%compute:/x=1 ann, n1:/x=own root")
-	expect(kit.Delete("node", "n1"), "%compute:/x=1 ann")
+	expect(inventory.Apply{Document: kit.Document(`{"nodes": {"n1": {}, "n2": {}}}`), Mode: inventory.ModeDelete}, "%compute:/x=1 ann")
 	expect(apply(`{"files": {"/new": {"content": "3", "owner": "ann"}}}`), "%compute:/x=1 ann") // the group has had a node
 	expect(inventory.Rename{Object: "account", Name: "ann", NewName: "zoe"}, "%compute:/x=1 zoe")
 	expect(inventory.Rename{Object: "group", Name: "compute", NewName: "cpu"}, "%cpu:/x=1 zoe")
-	expect(kit.Delete("group", "cpu"), "")
+	expect(inventory.Apply{Document: kit.Document(`{"groups": {"cpu": {}}}`), Mode: inventory.ModeDelete}, "")
 	expect(undo(0), "%cpu:/x=1 zoe")
 	expect(inventory.Rename{Object: "file", Name: "%cpu:/x", NewName: "%cpu:/y"}, "%cpu:/x=1 zoe")
 	expect(promote("%cpu:/y"), "%cpu:/x=1 zoe, %cpu:/y=2 zoe")

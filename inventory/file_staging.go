@@ -90,8 +90,12 @@ func (inv *Inventory) isStaged(scope string) bool {
 		}
 		for n := range inv.NodesOf(g.ID) {
 			hasTag := strings.HasPrefix(scope, "@") && slices.Contains(n.Tags, scope[1:])
-			isInUse := slices.Contains(inUse, g.ID) || inv.FinishedBoots(n.ID) > 0
-			if (isOfGroup(g) || hasTag) && isInUse {
+			if !isOfGroup(g) && !hasTag {
+				continue
+			}
+			s := inv.StoredStatus(n.ID)
+			wasInstalled := s.FinishedBoots > 0 && s.Stage != "" // an undone deletion raises the number too
+			if s.Up || wasInstalled || slices.Contains(inUse, g.ID) {
 				return true
 			}
 		}

@@ -63,7 +63,7 @@ var fileStories = map[string]func(w *world){
 		w.draft("init")
 		w.expect("%cpu", with(""), "n1 reboot", n1Fails+".*")
 		w.draft("")
-		w.expect("%cpu", with(""), "n1 reset, n2 reboot, n3 reboot", "redeployed redeployed redeployed")
+		w.expect("%cpu", with(""), "n1 button, n2 reboot, n3 reboot", "redeployed redeployed redeployed")
 		w.expectFiles("good news, good news, good news", 0)
 	},
 	"all canaries must pass": func(w *world) {

@@ -219,6 +219,7 @@ var stories = map[string]func(w *world){
 	},
 	"a proven system needs no canary": func(w *world) {
 		w.remove("file", "/etc/nodes")
+		w.promoteFiles()
 		w.build("")
 		w.expectCanaries("n2", with(""), "n2")
 		w.expectCanaries("*", with(""))

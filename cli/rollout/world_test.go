@@ -221,6 +221,10 @@ func (w *world) remove(object, name string) {
 // setFile is draftFile with a promotion.
 func (w *world) setFile(content string) {
 	w.draftFile(content)
+	w.promoteFiles()
+}
+
+func (w *world) promoteFiles() {
 	w.locked(func() {
 		if c, _, _ := drafts.Promotion(w.machine.View(), nil, true); c.Promoted != nil {
 			w.do(c)

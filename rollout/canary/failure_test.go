@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/state"
+	"github.com/clustervision/luna/rollout/drafts"
 	"github.com/clustervision/luna/test/kit"
 )
 
@@ -133,6 +134,8 @@ var failures = map[string]func(s *site){
 		s.apply(`{"files": {"/etc/unrelated": {"content": "x"}}}`)
 		s.expect("222", failed+". The settings have changed since.*")
 		s.do(inventory.Apply{Document: kit.Document(`{"files": {"/etc/unrelated": {}}}`), Mode: inventory.ModeDelete})
+		promotion, _, _ := drafts.Promotion(s.machine.View(), nil, false)
+		s.do(promotion)
 		s.boot("n1")
 		s.build("compute")
 		s.expect("333", failed+", and reach every node that boots.*")

@@ -163,6 +163,7 @@ func TestOfferedCommandsWork(t *testing.T) {
 	s.luna("undo")
 	s.luna("group set compute postscript=false")
 	s.luna("file add /etc/motd content=Welcome")
+	s.luna("file promote")
 	s.record(inventory.Status{Stage: "install.postscript", Version: version, Failed: true, Message: "exit status 1"})
 
 	s.show("#/node/n1", "/etc/motd all nodes root 0644")

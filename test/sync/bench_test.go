@@ -34,7 +34,7 @@ func BenchmarkSync(b *testing.B) {
 	}
 	for b.Loop() {
 		luna := measure("/etc/by-luna", func(content string) {
-			c.apply(map[string]fields{"/etc/by-luna": {"content": content}})
+			c.draft(map[string]fields{"/etc/by-luna": {"content": content}})
 			c.sync(0, "*")
 		})
 		ansible := measure("/etc/by-ansible", func(content string) {

@@ -162,7 +162,9 @@ func kernelOption(c *cluster, _ []*machine) {
 }
 
 func changedFile(c *cluster, _ []*machine) {
-	c.apply(map[string]fields{"/etc/issue": {"content": "of Luna\n"}})
+	c.draft(map[string]fields{"/etc/issue": {"content": "of Luna\n"}})
+	c.equal(c.outdated(), "")
+	c.luna("file", "promote")
 	c.equal(c.outdated(), "node001=sync node002=sync")
 	c.contains(c.redeploy(0, "%compute", "--settings"), "node[001-002]: skipped", "luna node sync is enough")
 	c.sync(0, "node001")

@@ -27,7 +27,7 @@ func TestDrafts(t *testing.T) {
 		name string
 		run  func(*cluster)
 	}{
-		{"FailedReload", failedReload},
+		{"FailedReload", failedDraft},
 		{"GroupCheck", groupCheck},
 		{"BrokenSSHD", brokenSSHD},
 		{"Operator", operatorSync},
@@ -69,23 +69,23 @@ func (c *cluster) fails(want string, args ...string) {
 	c.contains(fmt.Sprint(err), want)
 }
 
-func failedReload(c *cluster) {
+func failedDraft(c *cluster) {
 	const reload = `read word </etc/site; echo $word >>/tmp/seen; [ $word != bad ] || { echo line 1; exit 3; }`
-	c.apply(map[string]fields{"/etc/site": {"content": "one\n", "reload": reload}})
+	c.draft(map[string]fields{"/etc/site": {"content": "one\n", "reload": reload}})
 	c.contains(c.luna("file", "list"), "added")
 	c.contains(c.luna("status"), "Draft    /etc/site")
 	c.contains(c.sync(0, "*", "--dry-run"), "node[001-003]: would change", "add file /etc/site")
 	c.equal(c.sync(0, "*", "--promoted"), "node[001-003]: unchanged")
 	c.contains(c.sync(0, "*"), "node[001-003]: changed", "promoted after a test on node001: /etc/site")
 
-	c.apply(map[string]fields{"/etc/site": {"content": "bad\n"}, "/etc/motd": {"content": "news\n"}, "bob": {"uid": 3000}})
+	c.draft(map[string]fields{"/etc/site": {"content": "bad\n"}, "/etc/motd": {"content": "news\n"}, "bob": {"uid": 3000}})
 	c.contains(c.luna("file", "diff", "/etc/site"), "one", "bad")
 	c.contains(c.sync(1, "*"), "not promoted: /etc/motd, /etc/site: reload", "exit status 3: line 1", "the node has its old files back")
 	c.equal(c.contents("/etc/site")+", "+c.contents("/etc/motd"), "one one one, - - -")
 	c.equal(c.contents("/tmp/seen"), "one\nbad\none one one")
 	c.equal(fmt.Sprint(strings.Count(c.contents("/etc/passwd"), "bob:x")), "3")
 	c.equal(read(c.atBoot(c.nodes[1])+"/etc/site"), "one\n")
-	c.fails("exit status 1", "status", "--check")
+	c.fails("exit 1", "status", "--check")
 	c.fails("has failed on node001", "file", "promote", "/etc/site")
 
 	c.contains(c.sync(0, "*"), "promoted after a test on node001: /etc/motd")
@@ -112,7 +112,7 @@ func failedReload(c *cluster) {
 func groupCheck(c *cluster) {
 	c.luna("group", "set", "compute", "check=test ! -e /etc/nologin.d && test ! -e /tmp/broken || { echo sesame; false; }")
 	c.write("node001-root/tmp/broken", "")
-	c.apply(map[string]fields{"%compute:/etc/nologin.d": {"content": "x"}, "/etc/motd": {"content": "news\n"}})
+	c.draft(map[string]fields{"%compute:/etc/nologin.d": {"content": "x"}, "/etc/motd": {"content": "news\n"}})
 	c.contains(c.sync(1, "node001"), "the check of the group has failed: exit status 1: sesame")
 	c.luna("status", "--check") // a broken node condemns nothing
 	c.contains(c.sync(1, "*"), "node002: incomplete\n  problem: not promoted")
@@ -129,14 +129,14 @@ func groupCheck(c *cluster) {
 
 // brokenSSHD has a mistake that the running server would notice only at its next start, and one that locks root out at once.
 func brokenSSHD(c *cluster) {
-	c.apply(map[string]fields{"/etc/ssh/sshd_config": {"content": "UseDNS no\n"}})
+	c.draft(map[string]fields{"/etc/ssh/sshd_config": {"content": "UseDNS no\n"}})
 	c.sync(0, "*")
-	c.apply(map[string]fields{"/etc/ssh/sshd_config": {"content": "UseDSN no\n"}})
+	c.draft(map[string]fields{"/etc/ssh/sshd_config": {"content": "UseDSN no\n"}})
 	c.contains(c.sync(1, "*"), "sshd would not start again")
 	c.equal(c.contents("/etc/ssh/sshd_config"), "UseDNS no UseDNS no UseDNS no")
 	c.luna("undo")
 
-	c.apply(map[string]fields{"/root/.bashrc": {"content": "exit 1\n"}})
+	c.draft(map[string]fields{"/root/.bashrc": {"content": "exit 1\n"}})
 	c.contains(c.sync(1, "*"), "root can no longer log in")
 	c.contains(c.sync(0, "*"), "node[001-003]: unchanged")
 	c.luna("undo")
@@ -145,7 +145,7 @@ func brokenSSHD(c *cluster) {
 func operatorSync(c *cluster) {
 	c.write("operator.pem", c.luna("credential", "add", "olga", "--role", "operator")+"\n")
 	asOperator := []string{"*", "--server", "https://" + c.head.Addr.String(), "--credential", c.path("operator.pem")}
-	c.apply(map[string]fields{"/etc/motd": {"content": "later\n"}, "carol": {"uid": 3001}})
+	c.draft(map[string]fields{"/etc/motd": {"content": "later\n"}, "carol": {"uid": 3001}})
 	c.contains(c.sync(0, asOperator...), "add user carol")
 	c.equal(c.contents("/etc/motd"), "news news news")
 	c.luna("file", "promote")
@@ -154,7 +154,7 @@ func operatorSync(c *cluster) {
 }
 
 func killedSync(c *cluster) {
-	c.apply(map[string]fields{"/etc/slow": {"content": "x", "reload": "touch /tmp/begun; until [ -e /tmp/go ]; do sleep 0.1; done"}})
+	c.draft(map[string]fields{"/etc/slow": {"content": "x", "reload": "touch /tmp/begun; until [ -e /tmp/go ]; do sleep 0.1; done"}})
 	command, err := c.head.StartLuna(c.Context(), "node", "sync", "node002")
 	c.must(err)
 	c.must(site.Until(c.Context(), time.Minute, "the reload command runs", func() error {
@@ -172,14 +172,14 @@ func killedSync(c *cluster) {
 }
 
 func secretDrafts(c *cluster) {
-	c.apply(map[string]fields{"/etc/key": {"content": "first secret", "mode": "0644"}})
+	c.draft(map[string]fields{"/etc/key": {"content": "first secret", "mode": "0644"}})
 	c.luna("file", "promote")
-	c.apply(map[string]fields{"/etc/key": {"content": "second secret", "secret": true, "mode": "0400"}})
+	c.draft(map[string]fields{"/etc/key": {"content": "second secret", "secret": true, "mode": "0400"}})
 	c.contains(c.sync(0, "*", "--promoted"), "add file /etc/key")
 	info, err := os.Stat(c.nodes[0].root + "/etc/key")
 	c.must(err)
 	c.equal(fmt.Sprint(info.Mode(), " ", read(c.nodes[0].root+"/etc/key")), "-r-------- first secret")
-	c.apply(map[string]fields{"/etc/key": {"content": "public", "secret": false}})
+	c.draft(map[string]fields{"/etc/key": {"content": "public", "secret": false}})
 	if out := c.luna("file", "diff") + c.luna("log", "last") + c.luna("export"); strings.Contains(out, "t secret") {
 		c.Errorf("a secret is visible:\n%s", out)
 	}
@@ -247,7 +247,7 @@ func (s *draftSequence) name() string {
 func (s *draftSequence) edit() {
 	name, content := s.name(), fmt.Sprintln(s.one("good", "good", "good", "good", "bad", "bad", "ill")+fmt.Sprint(s.steps))
 	s.Logf("%s: %s", name, content)
-	s.apply(map[string]fields{name: {"content": content, "reload": sequenceReload}})
+	s.draft(map[string]fields{name: {"content": content, "reload": sequenceReload}})
 }
 
 // attempt runs a command that Luna may refuse.

@@ -39,7 +39,7 @@ func measureSyncs(c *cluster, nodes []*node, files, users int) map[string]float6
 	for i := range users {
 		objects[fmt.Sprint("user", i)] = fields{"uid": 10000 + i, "ssh_keys": c.userKey()}
 	}
-	c.apply(objects)
+	c.draft(objects)
 	times := map[string][]float64{}
 	measure := func(name string, command func()) {
 		start := time.Now()

@@ -84,11 +84,15 @@ func TestNoLockout(t *testing.T) {
 		{"luna file add /root/.ssh/authorized_keys restricted", kept},
 		{"luna file add /root/.ssh/authorized_keys .ssh/id_ed25519.pub --mode 0666", "the login of this sync needs"},
 	} {
-		c.shell(h, 0, tt.change)
+		c.shell(h, 0, tt.change+"; luna file promote")
 		for _, option := range []string{" --dry-run", " --on-head", ""} {
 			c.contains(c.shell(h, 1, sync+option), "node[001-002]: incomplete", tt.problem)
 		}
-		c.shell(h, 0, "luna undo; "+sync)
+		undo := "luna undo; "
+		if strings.HasPrefix(tt.change, "luna file") {
+			undo = "luna file delete /root/.ssh/authorized_keys; luna file promote; "
+		}
+		c.shell(h, 0, undo+sync)
 	}
 
 	// The first sync brings a new key. The second sync prefers the new key, and removes the old one.

@@ -226,6 +226,7 @@ node003: redeployed to version %[1]s by a reboot over SSH
 	c.write("conf", "{{ .Vars.cpus }}")
 	c.luna("group", "set", "compute", "vars.cpus=4")
 	c.luna("file", "add", "/etc/slurm.conf", "content=@"+c.path("conf"), "template=true")
+	c.luna("file", "promote")
 	c.luna("group", "set", "compute", "vars.cpus=")
 	c.contains(c.redeploy(1, "*", "--force", "--kexec"), "node001: failed: installed, but with a new problem: file /etc/slurm.conf")
 	c.contains(c.redeploy(1, "node001"), "stopped: the current node node001 has failed")

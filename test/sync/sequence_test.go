@@ -60,6 +60,7 @@ func anyChange(c *cluster, random *rand.Rand) {
 			c.luna(object[0], "delete", object[1])
 		}
 	}
+	c.luna("file", "promote")
 }
 
 // TestSequences: after random changes and syncs whose connections break, one more sync gives the result of a new installation.

@@ -198,8 +198,15 @@ func (c *cluster) luna(args ...string) string {
 
 type fields = map[string]any
 
-// apply stores files (names with a slash) and accounts.
+// apply is draft with a promotion.
 func (c *cluster) apply(objects map[string]fields) {
+	c.Helper()
+	c.draft(objects)
+	c.luna("file", "promote")
+}
+
+// draft stores files (names with a slash) and accounts.
+func (c *cluster) draft(objects map[string]fields) {
 	c.Helper()
 	files, accounts := fields{}, fields{}
 	for name, o := range objects {

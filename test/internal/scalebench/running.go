@@ -70,6 +70,7 @@ files:
 // laterChanges fill the log after the boots.
 var laterChanges = []string{
 	"file set /etc/motd content=Maintenance",
+	"file promote",
 	"group set compute vars.cpus=128",
 	"node set %compute vars.owner=physics",
 	"node set n000007 vars.cpus=32",
