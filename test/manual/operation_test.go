@@ -30,7 +30,7 @@ func TestFiles(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	c.boot(2)
-	c.follow("files.md")
+	c.follow("files.md", step{at: "luna node sync node001", status: 1})
 	c.follow("reference/files.md")
 	c.sh("luna file set / site; luna file set /etc/motd mode=0640; luna file list --node node001")
 }

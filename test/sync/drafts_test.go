@@ -115,7 +115,7 @@ func groupCheck(c *cluster) {
 	c.draft(map[string]fields{"%compute:/etc/nologin.d": {"content": "x"}, "/etc/motd": {"content": "news\n"}})
 	c.contains(c.sync(1, "node001"), "the check of the group has failed: exit status 1: sesame")
 	c.luna("status", "--check") // a broken node condemns nothing
-	c.contains(c.sync(1, "*"), "node002: incomplete\n  problem: not promoted")
+	c.contains(c.sync(1, "*"), "node002: incomplete\n  note: the node has its old files back")
 	if out := c.luna("status") + c.luna("file", "diff", "-o", "json"); strings.Contains(out, "sesame") {
 		c.Errorf("readers see the output of the check:\n%s", out)
 	}

@@ -224,15 +224,13 @@ node003: redeployed to version %[1]s by a reboot over SSH
 	}
 
 	c.write("conf", "{{ .Vars.cpus }}")
-	c.luna("group", "set", "compute", "vars.cpus=4")
-	c.luna("file", "add", "/etc/slurm.conf", "content=@"+c.path("conf"), "template=true")
-	c.luna("file", "promote")
-	c.luna("group", "set", "compute", "vars.cpus=")
+	c.luna("file", "add", "@slurm:/etc/slurm.conf", "content=@"+c.path("conf"), "template=true")
+	c.luna("node", "set", "*", "tags+=slurm") // only a template that has worked is a reason to refuse
 	c.contains(c.redeploy(1, "*", "--force", "--kexec"), "node001: failed: installed, but with a new problem: file /etc/slurm.conf")
 	c.contains(c.redeploy(1, "node001"), "stopped: the current node node001 has failed")
 	c.contains(c.luna("cluster", "status"), "the redeployment of node001 has failed")
 	out, _ = c.head.Luna(t.Context(), "why", "node001") // the exit status is 1
-	c.contains(out, "vars.cpus")
+	c.contains(out, "node/node001 (tags)")
 	c.luna("group", "set", "compute", "vars.cpus=8")
 	c.equal(c.redeploy(0, "*"), "node001: redeployed to version "+good+" by a reboot over SSH\n"+
 		"node[002-003]: skipped: the node has its target version, but older files or accounts: luna node sync is enough")

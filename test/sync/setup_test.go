@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -202,6 +203,21 @@ type fields = map[string]any
 func (c *cluster) apply(objects map[string]fields) {
 	c.Helper()
 	c.draft(objects)
+	c.luna("file", "promote")
+}
+
+// undo reverts the last apply.
+func (c *cluster) undo() {
+	c.Helper()
+	var entries []api.Entry
+	c.must(c.head.JSON(c.Context(), &entries, "log"))
+	var last uint64
+	for _, e := range entries {
+		if e.Verb != "promote-files" {
+			last = max(last, e.ID)
+		}
+	}
+	c.luna("undo", fmt.Sprint(last))
 	c.luna("file", "promote")
 }
 

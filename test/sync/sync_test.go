@@ -76,7 +76,7 @@ func files(c *cluster) {
 	if read(c.nodes[2].root+odd) != binary {
 		c.Error("the binary file is damaged")
 	}
-	c.luna("undo")
+	c.undo()
 	c.contains(c.sync(0, "*"), "restore file /etc/issue", "remove file /etc/link")
 	c.equal(read(c.nodes[1].root+"/etc/issue"), "of the image\n")
 	c.apply(map[string]fields{"/opt/a/b": {"content": "b", "mode": "2750", "owner": "munge:root"}, "/etc/link": {"link": "/nowhere", "owner": "munge"}})
@@ -98,7 +98,7 @@ func newUser(c *cluster) {
 	if out, err := c.ssh("bob", c.nodes[0], "true").CombinedOutput(); err == nil {
 		c.Errorf("bob logs in with a deleted key: %s", out)
 	}
-	c.luna("undo")
+	c.undo()
 	c.sync(0, "*")
 	for _, n := range c.nodes[:2] { // with and without PAM
 		c.equal(c.run(c.ssh("alice", n, "id; touch file && pwd && rm file")), "uid=1000(alice) gid=1000(alice) groups=1000(alice)\n/home/alice\n")
@@ -205,7 +205,7 @@ func atOnce(c *cluster) {
 		c.equal(read(n.root+"/tmp/once"), "x\n")
 		c.equal(fmt.Sprint(strings.Count(read(n.root+"/etc/passwd"), "\ncarol:")), "1")
 	}
-	c.luna("undo")
+	c.undo()
 	c.sync(0, "*")
 	c.equal(read(c.nodes[0].root+"/etc/issue"), "of the image\n")
 }
@@ -230,7 +230,7 @@ func brokenConnection(c *cluster) {
 	if read(c.nodes[0].root+"/etc/issue") != content {
 		c.Error("the next sync has not written the file")
 	}
-	c.luna("undo")
+	c.undo()
 	c.sync(0, "*")
 }
 
@@ -242,7 +242,7 @@ func fullDisk(c *cluster) {
 		c.mount(n, "-t", "tmpfs", "-o", "size=64k", "tmpfs", n.root+"/small")
 	}
 	c.contains(c.sync(1, "node[001-002]"), "node[001-002]: incomplete\n  add file /small/b\n", "problem: file /small/a: ", "No space left on device")
-	c.luna("undo")
+	c.undo()
 	c.sync(0, "*")
 	for _, n := range c.nodes[:2] {
 		if _, err := os.Stat(n.root + "/tmp/ran"); err == nil {
@@ -342,5 +342,5 @@ func missedWithoutQuorum(c *cluster) {
 	c.contains(out, "node001: changed", "node002: missed: port 22: connection refused", "node003: missed: port 22: no ", "missed: node[002-003]")
 	var results []filesync.SyncResult
 	c.must(json.NewDecoder(strings.NewReader(c.sync(1, "node[001-002]", "--on-head", "-o", "json"))).Decode(&results))
-	c.equal(fmt.Sprint(results), "[{node001 unchanged [] [] [] } {node002 missed [] [] [] port 22: connection refused}]")
+	c.equal(fmt.Sprint(results), "[{node001 unchanged [] [] []  []} {node002 missed [] [] [] port 22: connection refused []}]")
 }
