@@ -34,10 +34,15 @@ func namedDrafts(ctx context.Context, s *session, scope *fileScope) (name string
 	drafts = slices.DeleteFunc(drafts, func(d api.FileDraft) bool {
 		return d.Name != name && (!isDirectory || !strings.HasPrefix(d.Name, name))
 	})
-	if len(drafts) == 0 && !isDirectory {
-		_, err = s.File(ctx, name, "", false) // the name may be misspelt
+	if len(drafts) > 0 {
+		return name, drafts, nil
 	}
-	return name, drafts, explainFile(ctx, s, err)
+	files, err := s.Files(ctx, "")
+	isMeant := func(f api.File) bool { return f.Name == name || (isDirectory && strings.HasPrefix(f.Name, name)) }
+	if err == nil && !slices.ContainsFunc(files, isMeant) { // the name may be misspelt
+		err = inventory.NotFound("file", name)
+	}
+	return name, nil, explainFile(ctx, s, err)
 }
 
 func fileDiff(a *app) *cobra.Command {

@@ -64,6 +64,8 @@ does not exist.
 			if err := o.Check(); err != nil {
 				return usagef("%v", err)
 			}
+			ctx, stop := untilHangup(ctx)
+			defer stop()
 			return o.run(ctx, s)
 		}),
 	}
@@ -163,6 +165,10 @@ func (o *syncing) sync(ctx context.Context, s *session, progress func(api.JobEve
 		Heads: heads, Login: login, Request: o.SyncRequest,
 		Done: func(r filesync.SyncResult) { progress(api.JobEvent{Sync: &r}) },
 		Warn: func(text string) { progress(api.JobEvent{Message: text}) },
+	}
+	if setups.Drafts != nil && !o.DryRun {
+		s.mustFinish.Store(true)
+		defer context.AfterFunc(ctx, func() { s.warn("waiting until no node has an untested draft: a second Ctrl-C leaves it there") })()
 	}
 	return syncer.Sync(ctx, s.name, setups)
 }

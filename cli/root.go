@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -118,6 +119,7 @@ func noun(use, short, example string, verbs ...*cobra.Command) *cobra.Command {
 
 // session is a single run of a command.
 type session struct {
+	mustFinish atomic.Bool // see orInterrupted
 	*api.Client
 	cmd    *cobra.Command
 	name   string // NAME or --name, if the command has an object
@@ -155,7 +157,7 @@ func (a *app) do(fn func(ctx context.Context, s *session) error) func(*cobra.Com
 			}
 		}
 		s.Wrote = func(w api.Written) { s.wrote = append(s.wrote, w) }
-		return orInterrupted(cmd.Context(), func() error {
+		return orInterrupted(cmd.Context(), s.mustFinish.Load, func() error {
 			defer s.tellChanges()
 			err := fn(cmd.Context(), s)
 			s.explain(cmd.Context(), err)
@@ -169,8 +171,8 @@ const cleanup = 3 * time.Second
 
 // orInterrupted runs fn, and returns at most the grace period after the end of ctx, even if fn
 // still runs. The process ends then. Therefore, SIGTERM and Ctrl-C also work while a command reads
-// a large file.
-func orInterrupted(ctx context.Context, fn func() error) error {
+// a large file. A command that must finish ends only with a second signal.
+func orInterrupted(ctx context.Context, mustFinish func() bool, fn func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- fn() }()
 	select {
@@ -182,8 +184,11 @@ func orInterrupted(ctx context.Context, fn func() error) error {
 	case err := <-done:
 		return err
 	case <-time.After(cleanup):
-		return context.Cause(ctx)
 	}
+	if mustFinish() {
+		return <-done
+	}
+	return context.Cause(ctx)
 }
 
 func (s *session) transport() *transport { return s.HTTP.Transport.(*transport) }

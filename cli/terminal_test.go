@@ -13,7 +13,7 @@ func TestInterruptWhileBlocked(t *testing.T) {
 	cancel()
 	stay := make(chan struct{})
 	defer close(stay)
-	err := orInterrupted(ctx, func() error { <-stay; return nil })
+	err := orInterrupted(ctx, func() bool { return false }, func() error { <-stay; return nil })
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want an interruption", err)
 	}

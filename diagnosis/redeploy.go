@@ -58,7 +58,8 @@ func failedRedeployment(n *node) *match {
 	}
 	// In all other cases, a more exact finding has the changes.
 	looksWell := n.state.State == state.Booted || n.state.State == state.Up && !n.site.RefusesSSH[n.Name]
-	if looksWell && !f.NoBoot && (f.Check != "" || lacksSetup(n) == nil) {
+	hasOtherCause := f.NoBoot || f.Change == inventory.ChangesFiles // the warning about the drafts names them
+	if looksWell && !hasOtherCause && (f.Check != "" || lacksSetup(n) == nil) {
 		m.fields = softwareFields + " " + networkFields
 	}
 	return m

@@ -5195,7 +5195,7 @@ components:
           description: the node is a canary without a result
           type: boolean
         change:
-          description: "what was new to the failed node: version, settings, values, lists or unknown"
+          description: "what was new to the failed node: version, settings, values, lists, files or unknown"
           type: string
         check:
           description: "test that the present boot has failed: login, scheduler, or the digest of a check"

@@ -78,6 +78,7 @@ const (
 	ChangesSettings = "settings"
 	ChangesValues   = "values" // only the own values of the node
 	ChangesLists    = "lists"  // only what the files say about other nodes
+	ChangesFiles    = "files"  // only drafts of files
 	ChangesUnknown  = "unknown"
 )
 

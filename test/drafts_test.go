@@ -46,7 +46,6 @@ func TestBadChangesStopAtOneNode(t *testing.T) {
 		return out
 	}
 	await := func(m *lab.Machine) {
-		sitetest.Wait(t, m, bootTimeout, lab.LoginPrompt(m.Name()))
 		must(t, m.Login(labtest.Context(t, bootTimeout), "root"))
 		run(m, "systemctl is-system-running --wait || true")
 	}
@@ -66,6 +65,9 @@ func TestBadChangesStopAtOneNode(t *testing.T) {
 	luna(t, h, "file", "set", sshdConfig, "content=UseDSN no\n")
 	fails(`(?s)node001: incomplete.*systemctl restart ssh.*old files back.*node002: unchanged`, "node", "sync", "*", "-i", key)
 	checkMatches(t, luna(t, h, "node", "sync", "*", "-i", key), `^node\[001-002\]: unchanged$`)
+	luna(t, h, "file", "add", "/etc/ssh/sshd_config.d/root.conf", "content=PermitRootLogin no\n")
+	fails(`root can no longer log in`, "node", "sync", "*", "-i", key)
+	luna(t, h, "undo")
 	luna(t, h, "file", "set", "/etc/site.conf", "content=crash\n")
 	fails(`the unit site.service has failed`, "node", "sync", "*", "-i", key)
 	checkMatches(t, run(first, "systemctl is-active ssh site; cat /etc/site.conf"), `active\s+active\s+boot=first`)

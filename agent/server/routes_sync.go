@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/inventory/hostlist"
 	"github.com/clustervision/luna/node/filesync"
@@ -112,12 +113,11 @@ func (s *Server) syncRoutes() {
 			if err := r.Check(); err != nil {
 				return err
 			}
-			if c := caller(ctx); c.Role < api.RoleAdmin {
-				if r.AllowLockout || r.Overrule {
-					return denied(c, api.RoleAdmin)
-				}
-				r.Promoted = true
+			isOperator := caller(ctx).Role < api.RoleAdmin
+			if isOperator && (r.AllowLockout || r.Overrule) {
+				return denied(caller(ctx), api.RoleAdmin)
 			}
+			r.Promoted = r.Promoted || isOperator
 			setups, err := heads.Setups(ctx, selection, r.Drafts())
 			if err != nil {
 				return err
@@ -134,7 +134,12 @@ func (s *Server) syncRoutes() {
 			progress(first)
 			syncer := filesync.Syncer{
 				Heads: heads, Login: login, Request: r,
-				Done: func(result filesync.SyncResult) { progress(api.JobEvent{Phase: phaseSync, Sync: &result}) },
+				Done: func(result filesync.SyncResult) {
+					if isOperator {
+						result.Problems = lists.Map(result.Problems, filesync.WithoutOutput)
+					}
+					progress(api.JobEvent{Phase: phaseSync, Sync: &result})
+				},
 				Warn: func(text string) { progress(api.JobEvent{Phase: phaseSync, Message: text}) },
 			}
 			if err := syncer.Sync(ctx, selection, setups); err != nil {

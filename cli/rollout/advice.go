@@ -43,6 +43,8 @@ func (r *rollout) readFailures(ctx context.Context, failed []*node) {
 // causeOf returns a note about a failure that a rollback would not correct, or "".
 func causeOf(n *node) string {
 	switch s := n.afterwards; {
+	case s.Change == inventory.ChangesFiles:
+		return "only the drafts of files were new to the node, and no other node gets them. Correct or undo them, and run `luna node redeploy " + n.Node + " --force`"
 	case s.Damaged:
 		return "the version was not new to the node, so suspect the changed settings. Every node that boots gets them until you correct them"
 	case n.api.State.Maintenance != "", s.Failure == "":

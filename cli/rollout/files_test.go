@@ -48,6 +48,7 @@ var fileStories = map[string]func(w *world){
 		w.expect("%cpu", with("force no-canary"), "n1 reboot", n1Fails)
 		w.expectFiles("sshd, good, good", 1)
 		w.expectWarnings(1)
+		w.expectText("only the drafts of files were new")
 		w.powerOn(w.hosts...)
 		w.expectFiles("good, good, good", 1)
 		w.expect("%cpu", with("force"), allRestart, "redeployed redeployed redeployed")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -27,6 +28,8 @@ func (d SetupDraft) path() string {
 	_, path := inventory.SplitFileName(d.Name)
 	return path
 }
+
+func (d SetupDraft) isForSSHD() bool { return strings.HasPrefix(d.path(), "/etc/ssh/sshd_config") }
 
 // canaries has the state of the trials of one sync.
 type canaries struct {

@@ -62,6 +62,14 @@ func (s *shell) units() (u Units) {
 // CheckFailed begins the text about a node that has not passed the check of its group.
 const CheckFailed = "the check of the group has failed"
 
+// WithoutOutput returns a problem for people who must not see secrets, which a check may print.
+func WithoutOutput(problem string) string {
+	if strings.HasPrefix(problem, CheckFailed) {
+		return CheckFailed
+	}
+	return problem
+}
+
 // check runs the check of a group, which may be "". It returns a problem, or "".
 func (s *shell) check(command string, attempts int) (problem string, _ error) {
 	for ; command != ""; attempts-- {

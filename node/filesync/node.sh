@@ -235,8 +235,15 @@ revive() {
 	done
 } </dev/null
 
-# test_sshd finds a configuration that the running server has not read yet.
-test_sshd() { timeout 20 sshd -t </dev/null; }
+# test_sshd finds a mistake that the running server has not read yet. The last line of a complaint may only count the mistakes.
+test_sshd() {
+	output=$(timeout 20 sshd -t 2>&1 </dev/null) || fail "$(printf '%s\n' "$output" | tail -n 2 | tr -d '\r' | tr '\n' ' ')"
+}
+
+# reload_sshd makes the server read its configuration, and gives it the time. A server that starts for each connection has no such file.
+reload_sshd() {
+	read -r pid </run/sshd.pid && read -r name <"/proc/$pid/comm" && [ "$name" = sshd ] && kill -HUP "$pid" && sleep 1
+}
 
 # The operations of a redeployment.
 

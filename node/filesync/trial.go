@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -47,8 +46,9 @@ type trial struct {
 	drafts []SetupDraft
 	wasFit bool
 
-	wanted, old plan.Setup
-	before      *baseline // nil until the node gets the drafts
+	wanted, old     plan.Setup
+	before          *baseline // nil until the node gets the drafts
+	hasReloadedSSHD bool
 	verdict
 	result SyncResult // without the problems that the last step of the sync finds again
 }
@@ -97,10 +97,7 @@ func (t *trial) end(ctx context.Context) error {
 	if t.reason == "" {
 		return t.record(ctx, SyncTrial{Outcome: TrialPassed})
 	}
-	message := SyncTrial{Outcome: TrialFailed, Reason: t.reason, Innocent: t.innocent}
-	if strings.HasPrefix(t.reason, CheckFailed) { // everybody could read its output in the status
-		message.Reason = CheckFailed
-	}
+	message := SyncTrial{Outcome: TrialFailed, Reason: WithoutOutput(t.reason), Innocent: t.innocent}
 	if t.showsNothing {
 		message = SyncTrial{Outcome: TrialReleased}
 	}
@@ -142,7 +139,7 @@ func (t *trial) run(ctx context.Context, interrupted func() error) {
 		return
 	}
 	if err := t.on(ctx, t.node, t.old, t.restore); err != nil {
-		t.result.Problems = []string{"the node may still have the drafts, so restart it: " + err.Error()}
+		t.result.Problems = []string{"the node may keep the drafts until a sync or an installation succeeds: " + err.Error()}
 	}
 }
 
@@ -165,6 +162,10 @@ func (t *trial) judge(ctx context.Context, sh *shell, applied nodefiles.Result) 
 	}
 	if _, err := sh.call("test_sshd"); err != nil && !t.before.hasBrokenSSHD {
 		return verdict{reason: "sshd would not start again: " + err.Error()}, nil
+	}
+	if !t.before.hasBrokenSSHD && slices.ContainsFunc(t.drafts, SetupDraft.isForSSHD) { // otherwise only the next boot would lock root out
+		_, _ = sh.call("reload_sshd")
+		t.hasReloadedSSHD = true
 	}
 	for attempts := checkAttempts; ; attempts-- { // a reloaded sshd closes its port for a moment, but punishes refused keys
 		_, err := t.Login.Try(ctx, t.node, t.Request.Port)
@@ -216,6 +217,9 @@ func (t *trial) restore(sh *shell) error {
 		return err
 	}
 	revive()
+	if t.hasReloadedSSHD {
+		_, _ = sh.call("reload_sshd")
+	}
 	t.result.Notes = []string{"the node has its old files back"}
 	t.result.Changes = slices.DeleteFunc(t.result.Changes, func(c SyncChange) bool {
 		return slices.ContainsFunc(t.drafts, func(d SetupDraft) bool { return c.Name == d.path() || c.Name == d.Reload })

@@ -29,7 +29,7 @@ type Standing struct {
 	NewestFile inventory.ID `json:"newest_file,omitempty" doc:"highest ID of the drafts of files that concern the node"`
 
 	Failure string `json:"failure,omitempty" doc:"why the last turn has failed"`
-	Change  string `json:"change,omitempty" doc:"what was new to the failed node: version, settings, values, lists or unknown"`
+	Change  string `json:"change,omitempty" doc:"what was new to the failed node: version, settings, values, lists, files or unknown"`
 	Check   string `json:"check,omitempty" doc:"test that the present boot has failed: login, scheduler, or the digest of a check"`
 	Damaged bool   `json:"damaged,omitempty" doc:"the node has failed as a canary, so its hardware is probably not the cause"`
 	Canary  bool   `json:"canary,omitempty" doc:"the node is a canary without a result"`

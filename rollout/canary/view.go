@@ -67,6 +67,9 @@ func (v *View) facts(name string) (Facts, bool) {
 	f.Sent, _ = state.SentTo(n, status)
 	f.Need = settings.Need(n)
 	f.Change = v.change(f)
+	if f.Files != nil && f.Sent.Own == v.settings.Own(n) {
+		f.Change = inventory.ChangesFiles
+	}
 	f.Exact = isExact(v.inv.Attempt(n.ID), f)
 	v.known[name] = f
 	return f, true

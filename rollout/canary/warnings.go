@@ -92,7 +92,7 @@ func NotPassedBy(inv *inventory.Inventory, version string) string {
 
 // failsSettings reports whether a canary has failed after a restart that may have changed only its settings.
 func failsSettings(c inventory.Canary) bool {
-	return c.Failure.Change != "" && c.Failure.Change != inventory.ChangesVersion
+	return !slices.Contains([]string{"", inventory.ChangesVersion, inventory.ChangesFiles}, c.Failure.Change)
 }
 
 // FailedWith returns the host list of the canaries that have failed because of the version or the settings that a node runs. It is

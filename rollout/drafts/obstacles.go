@@ -43,7 +43,7 @@ func (o Obstacle) Warning() finding.Warning {
 		text := fmt.Sprintf("%s no result on %s yet, so no other node gets the change. If that command has ended, sync the node", subject, o.Name)
 		return finding.EndingWith(finding.New("unfinished-draft", text, subjects), "luna node sync "+o.Name)
 	}
-	text := fmt.Sprintf("%s failed on %s (%s), so nodes keep the promoted files. Correct the change or undo it, and sync that node. "+
-		"If the cause was elsewhere, add --overrule", subject, o.Name, o.Failure)
+	text := fmt.Sprintf("%s failed on %s (%s), so other nodes keep the promoted files. Use --overrule only if the cause was elsewhere. "+
+		"Otherwise correct or undo the change, and sync that node", subject, o.Name, o.Failure)
 	return finding.EndingWith(finding.New("failed-draft", text, subjects), "luna node sync "+o.Name)
 }

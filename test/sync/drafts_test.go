@@ -1,6 +1,7 @@
 package sync
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -32,6 +32,7 @@ func TestDrafts(t *testing.T) {
 		{"BrokenSSHD", brokenSSHD},
 		{"Operator", operatorSync},
 		{"KilledSync", killedSync},
+		{"InterruptedSync", interruptedSync},
 		{"Secrets", secretDrafts},
 		{"Ansible", ansibleDrafts},
 	} {
@@ -58,9 +59,16 @@ func (c *cluster) contents(path string) string {
 // atBoot installs a node into a further directory, and returns that.
 func (c *cluster) atBoot(n *node) string {
 	c.Helper()
-	root := filepath.Join(c.TempDir(), "root")
+	root := c.path(fmt.Sprint(n.Name(), "-", time.Now().UnixNano()))
 	c.must(c.install(n, root))
 	return root
+}
+
+func (c *cluster) reboot(n *node) {
+	c.Helper()
+	n.sshd.Kill9()
+	n.root = c.atBoot(n)
+	c.must(n.start(context.WithoutCancel(c.Context()), c.head, "host", "no")) // also for later subtests
 }
 
 func (c *cluster) fails(want string, args ...string) {
@@ -127,13 +135,20 @@ func groupCheck(c *cluster) {
 	c.luna("group", "set", "compute", "check=")
 }
 
-// brokenSSHD has a mistake that the running server would notice only at its next start, and one that locks root out at once.
+// brokenSSHD has a mistake that the running server would notice only at its next start, a setting that would lock root out then, and a file that does so at once.
 func brokenSSHD(c *cluster) {
-	c.draft(map[string]fields{"/etc/ssh/sshd_config": {"content": "UseDNS no\n"}})
-	c.sync(0, "*")
+	c.apply(map[string]fields{"/etc/ssh/sshd_config": {"content": "UseDNS no\n"}})
+	for _, n := range c.nodes {
+		c.reboot(n)
+	}
 	c.draft(map[string]fields{"/etc/ssh/sshd_config": {"content": "UseDSN no\n"}})
 	c.contains(c.sync(1, "*"), "sshd would not start again")
 	c.equal(c.contents("/etc/ssh/sshd_config"), "UseDNS no UseDNS no UseDNS no")
+	c.luna("undo")
+
+	c.draft(map[string]fields{"/etc/ssh/sshd_config": {"content": "PermitRootLogin no\n"}})
+	c.contains(c.sync(1, "*"), "root can no longer log in", "node[002-003]: unchanged")
+	c.equal(c.sync(0, "*"), "node[001-003]: unchanged")
 	c.luna("undo")
 
 	c.draft(map[string]fields{"/root/.bashrc": {"content": "exit 1\n"}})
@@ -151,6 +166,11 @@ func operatorSync(c *cluster) {
 	c.luna("file", "promote")
 	c.sync(0, asOperator...)
 	c.equal(c.contents("/etc/motd"), "later later later")
+	c.luna("group", "set", "compute", "check=echo sesame; false")
+	if out := c.sync(1, asOperator...); strings.Contains(out, "sesame") {
+		c.Errorf("an operator sees the output of the check:\n%s", out)
+	}
+	c.luna("group", "set", "compute", "check=")
 }
 
 func killedSync(c *cluster) {
@@ -169,6 +189,23 @@ func killedSync(c *cluster) {
 		c.must(os.WriteFile(n.root+"/tmp/go", nil, 0o644))
 	}
 	c.contains(c.sync(0, "*"), "promoted after a test on node002: /etc/slow")
+}
+
+// interruptedSync ends its reload command later than an interrupted command usually ends.
+func interruptedSync(c *cluster) {
+	c.draft(map[string]fields{"/etc/late": {"content": "x", "reload": "[ ! -e /etc/late ] || { touch /tmp/late; sleep 4; }"}})
+	command, err := c.head.StartLuna(c.Context(), "node", "sync", "*")
+	c.must(err)
+	c.must(site.Until(c.Context(), time.Minute, "the reload command runs", func() error {
+		_, err := os.Stat(c.nodes[0].root + "/tmp/late")
+		return err
+	}))
+	c.must(command.Stop(syscall.SIGINT, time.Minute))
+	c.equal(c.contents("/etc/late"), "- - -")
+	if out := c.luna("file", "list"); strings.Contains(out, "node001") {
+		c.Errorf("the draft is kept for node001:\n%s", out)
+	}
+	c.luna("undo")
 }
 
 func secretDrafts(c *cluster) {
@@ -312,9 +349,7 @@ func (s *draftSequence) restore() {
 
 func (s *draftSequence) reboot(n *node) {
 	s.Log("reboot of", n.Name())
-	n.sshd.Kill9()
-	n.root = s.atBoot(n)
-	s.must(n.start(s.Context(), s.head, "host", "no"))
+	s.cluster.reboot(n)
 	s.checkFiles(n)
 }
 
