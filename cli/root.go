@@ -119,7 +119,7 @@ func noun(use, short, example string, verbs ...*cobra.Command) *cobra.Command {
 
 // session is a single run of a command.
 type session struct {
-	mustFinish atomic.Bool // see orInterrupted
+	mustFinish *atomic.Bool // see orInterrupted
 	*api.Client
 	cmd    *cobra.Command
 	name   string // NAME or --name, if the command has an object
@@ -131,7 +131,7 @@ type session struct {
 // do returns the RunE function of a command. RunE connects to a head and then calls fn.
 func (a *app) do(fn func(ctx context.Context, s *session) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		s := &session{cmd: cmd, name: strings.Join(args, ","), format: a.format}
+		s := &session{cmd: cmd, name: strings.Join(args, ","), format: a.format, mustFinish: new(atomic.Bool)}
 		named := len(args) > 0
 		if f := cmd.Flags().Lookup("name"); f != nil && !named {
 			s.name, named = f.Value.String(), f.Changed

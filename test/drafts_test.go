@@ -63,7 +63,7 @@ func TestBadChangesStopAtOneNode(t *testing.T) {
 	await(second)
 
 	luna(t, h, "file", "set", sshdConfig, "content=UseDSN no\n")
-	fails(`(?s)node001: incomplete.*systemctl restart ssh.*old files back.*node002: unchanged`, "node", "sync", "*", "-i", key)
+	fails(`(?s)node001: incomplete.*old files back.*systemctl restart ssh.*node002: unchanged`, "node", "sync", "*", "-i", key)
 	checkMatches(t, luna(t, h, "node", "sync", "*", "-i", key), `^node\[001-002\]: unchanged$`)
 	luna(t, h, "file", "add", "/etc/ssh/sshd_config.d/root.conf", "content=PermitRootLogin no\n")
 	fails(`root can no longer log in`, "node", "sync", "*", "-i", key)
