@@ -82,6 +82,7 @@ func (d distribution) addAccount(t *testing.T, name string, id int) {
 		"files": {"/etc/hosts.deny": {"content": "# %[1]s\n"}, "/var/www/%[1]s/index.html": {"content": "x", "reload": "systemctl reload ssh"}}}`
 	_, err = d.head.LunaIn(t.Context(), fmt.Sprintf(document, name, id, key), "apply", "-f", "-")
 	must(t, err)
+	luna(t, d.head, "file", "promote")
 }
 
 // checkSync verifies the labels of the files and accounts from the boot and from a sync, and that both users can log in.

@@ -73,9 +73,7 @@ func (s syncHeads) Setups(_ context.Context, selection, which string) (filesync.
 	}
 	addReceipts(inv, nodes, setups)
 	setups.Warnings = slices.Concat(leftOut, skipped, failedSettings(inv, nodes))
-	if which == filesync.OpenDrafts {
-		setups.Warnings = append(setups.Warnings, waiting.Skipped(nodes)...)
-	}
+	setups.Warnings = append(setups.Warnings, waiting.Skipped(nodes, which)...)
 	return setups, nil
 }
 

@@ -2,12 +2,14 @@ package drafts
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clustervision/luna/internal/lists"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/filesync"
 	"github.com/clustervision/luna/node/state"
@@ -26,14 +28,24 @@ func (l *Ledger) ForSync(n *inventory.Node, which string) []inventory.FileDraft 
 	return nil
 }
 
-// Skipped returns the warnings about the drafts for some nodes that none of these may try.
-func (l *Ledger) Skipped(nodes []*inventory.Node) (texts []string) {
-	for _, o := range l.Obstacles() {
-		has := func(drafts []inventory.FileDraft) bool {
-			return slices.ContainsFunc(drafts, func(d inventory.FileDraft) bool { return d.ID == o.Files[0].ID })
+// Skipped returns the warnings about the drafts for some nodes that none of these gets in a sync.
+func (l *Ledger) Skipped(nodes []*inventory.Node, which string) (texts []string) {
+	isSkipped := map[inventory.ID]bool{}
+	for _, n := range nodes {
+		for _, d := range l.For(n) {
+			isSkipped[d.ID] = true
 		}
-		concerns := slices.ContainsFunc(nodes, func(n *inventory.Node) bool { return has(l.For(n)) })
-		if concerns && !slices.ContainsFunc(nodes, func(n *inventory.Node) bool { return has(l.ForSync(n, filesync.OpenDrafts)) }) {
+	}
+	for _, n := range nodes {
+		for _, d := range l.ForSync(n, which) {
+			delete(isSkipped, d.ID)
+		}
+	}
+	if which != filesync.OpenDrafts && len(isSkipped) > 0 { // also for a luna of 2.2.0, which knows no drafts
+		return []string{"this sync leaves out the drafts of " + plural.List(l.Names(slices.Collect(maps.Keys(isSkipped))))}
+	}
+	for _, o := range l.Obstacles() {
+		if slices.ContainsFunc(o.Files, func(d inventory.FileDraft) bool { return isSkipped[d.ID] }) {
 			texts = append(texts, o.Warning().Text)
 		}
 	}

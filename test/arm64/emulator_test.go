@@ -37,10 +37,9 @@ func TestWithoutEmulator(t *testing.T) {
 	c.contains(out, "can boot only diskless", "install qemu-user-static")
 	c.contains(c.luna("osimage", "show", "arm", "-o", "json"), `"arch": "arm64"`)
 
-	_, err = c.head.LunaIn(t.Context(), "true", "group", "change", "arm", "--postscript")
-	must(t, err)
+	c.luna("group", "add", "scripted", "osimage=arm", "BOOTIF=cluster", "postscript=true")
 	if out, err = build(); err == nil {
 		t.Error("a version without dracut was packed for a group with a postscript")
 	}
-	c.contains(out, "install qemu-user-static", "group 'arm' runs its postscript")
+	c.contains(out, "install qemu-user-static", "group 'scripted' runs its postscript")
 }

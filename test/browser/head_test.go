@@ -189,10 +189,13 @@ func (h *fakeHead) fillDetails(t testing.TB) {
 		})
 	}
 	h.Do(t, report)
+	before := h.View()
 	h.Do(t, inventory.Apply{Mode: inventory.ModeAdd, Document: inventory.Document{Luna: inventory.DocumentVersion, Files: inventory.Objects[inventory.FileSettings]{
 		"/etc/munge/munge.key": inventory.Given(inventory.FileSettings{Content: "key", Secret: true, Owner: new("munge")}),
 		"%compute:/etc/motd":   inventory.Given(inventory.FileSettings{Content: "Welcome", Template: true}),
 	}}})
+	promotion, _ := kit.Promotion(before, h.View())
+	h.Do(t, promotion)
 }
 
 func nameOf(i int) string { return fmt.Sprintf("node%05d", i+1) }

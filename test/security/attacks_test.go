@@ -100,7 +100,10 @@ func userReadsSecretFiles(t *testing.T, c *cluster) {
 	_, err := c.first.LunaIn(t.Context(), fmt.Sprintf(`{"luna": 1, "files": {%q: {"content": %q, "secret": true}}, "accounts": {"root": {"password": "$6$salt$%s"}}}`,
 		file, secrets["a secret file"], secrets["the password of an account"]), "apply", "-f", "-")
 	must(t, err)
-	defer c.luna(t, "undo")
+	c.luna(t, "file", "promote")
+	defer c.luna(t, "account", "delete", "root")
+	defer c.luna(t, "file", "promote")
+	defer c.luna(t, "file", "delete", file)
 	n, err := c.Lab.Node(t.Context(), lab.NodeConfig{Name: "node004", MAC: mac(4)})
 	must(t, err)
 	_, err = c.boot(t, n)
