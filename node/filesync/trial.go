@@ -203,18 +203,22 @@ func blame(n NodeSetup, drafts []SetupDraft, applied nodefiles.Result) (v verdic
 
 // restore gives the node its promoted files, and starts the units that have failed since the baseline. A reload command may need its unit.
 func (t *trial) restore(sh *shell) error {
-	revive := sync.OnceFunc(func() {
+	revive := func() {
 		if failed := lists.Without(sh.units().Troubled(), t.before.units); t.before.units != nil && len(failed) > 0 {
 			_, _ = sh.call(onPaths("revive", failed)) // a unit that came with a draft is gone
 		}
-	})
+	}
+	reviveOnce := sync.OnceFunc(revive)
 	options := optionsOf(sh, t.node, t.Request)
 	options.Reload = func(command string) (string, error) {
-		revive()
+		reviveOnce()
 		return sh.reload(command)
 	}
 	if _, err := nodefiles.Apply(sh, t.old, options); err != nil {
 		return err
+	}
+	if t.before.units != nil { // a unit between two restarts looks well, and may then reach its limit of starts
+		time.Sleep(settleTime)
 	}
 	revive()
 	if t.hasReloadedSSHD {
