@@ -69,9 +69,9 @@ type FileDraft struct {
 	Failure string `json:"failure,omitempty" doc:"why it has failed there; missing while there is no result"`
 }
 
-// FileDrafts lists the drafts. Secret contents are masked.
-func (c *Client) FileDrafts(ctx context.Context) ([]FileDraft, error) {
-	return fetch[[]FileDraft](ctx, c, "GET", "/v1/drafts", nil)
+// FileDrafts lists the drafts of a file or a directory, or all drafts for "". Secret contents are masked.
+func (c *Client) FileDrafts(ctx context.Context, name string) ([]FileDraft, error) {
+	return fetch[[]FileDraft](ctx, c, "GET", "/v1/drafts?name="+url.QueryEscape(name), nil)
 }
 
 // FilePromotion selects the drafts to promote.

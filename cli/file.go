@@ -78,7 +78,7 @@ func fileList(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			drafts, err := s.FileDrafts(ctx)
+			drafts, err := s.FileDrafts(ctx, "")
 			if err != nil && !errors.Is(err, inventory.ErrNotFound) { // heads of 2.2.0 have no drafts
 				return err
 			}

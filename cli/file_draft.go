@@ -3,8 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -25,24 +23,11 @@ func namedDrafts(ctx context.Context, s *session, scope *fileScope) (name string
 	if err != nil {
 		return "", nil, err
 	}
-	drafts, err = s.FileDrafts(ctx)
-	if err != nil || of+path == "" {
-		return "", drafts, err
+	if of+path != "" {
+		name = inventory.FileName(of, cmp.Or(path, "/"))
 	}
-	name = inventory.FileName(of, cmp.Or(path, "/"))
-	isDirectory := strings.HasSuffix(name, "/")
-	drafts = slices.DeleteFunc(drafts, func(d api.FileDraft) bool {
-		return d.Name != name && (!isDirectory || !strings.HasPrefix(d.Name, name))
-	})
-	if len(drafts) > 0 {
-		return name, drafts, nil
-	}
-	files, err := s.Files(ctx, "")
-	isMeant := func(f api.File) bool { return f.Name == name || (isDirectory && strings.HasPrefix(f.Name, name)) }
-	if err == nil && !slices.ContainsFunc(files, isMeant) { // the name may be misspelt
-		err = inventory.NotFound("file", name)
-	}
-	return name, nil, explainFile(ctx, s, err)
+	drafts, err = s.FileDrafts(ctx, name)
+	return name, drafts, explainFile(ctx, s, err)
 }
 
 func fileDiff(a *app) *cobra.Command {

@@ -76,7 +76,7 @@ func Explain(f Facts) []api.Finding {
 // or has sent to a netboot entry.
 func (s *site) explain(n *node) {
 	isUp := n.state.State == state.Up
-	works := isUp && !s.RefusesSSH[n.Name]
+	works := isUp && !n.lacksSSH()
 	isQuiet := n.state.State == state.Booted || n.state.State == state.Off || n.state.State == state.Netboot
 	explained := works || isQuiet && !s.selected[n.Name]
 	for i := range rules {

@@ -58,8 +58,8 @@ func Notes(f Facts) (notes []api.Finding) {
 	for _, s := range f.States {
 		n, exists := f.Inventory.Node(s.Name)
 		isAsked := (f.Selected == nil || isSelected[s.Name]) && s.Maintenance == ""
-		runs := s.State == state.Up || state.MayRun(s)
-		if !exists || !isAsked || !runs || s.Outdated {
+		runsItsVersion := (s.State == state.Up || state.MayRun(s)) && !s.Outdated
+		if !exists || !isAsked || !runsItsVersion {
 			continue
 		}
 		for _, need := range settings.Needs(n) {

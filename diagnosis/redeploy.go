@@ -57,9 +57,9 @@ func failedRedeployment(n *node) *match {
 		m.output = []string{f.Reason}
 	}
 	// In all other cases, a more exact finding has the changes.
-	looksWell := n.state.State == state.Booted || n.state.State == state.Up && !n.site.RefusesSSH[n.Name]
+	looksWell := n.state.State == state.Booted || n.state.State == state.Up && !n.lacksSSH()
 	hasOtherCause := f.NoBoot || f.Change == inventory.ChangesFiles // the warning about the drafts names them
-	if looksWell && !hasOtherCause && (f.Check != "" || lacksSetup(n) == nil) {
+	if isUnexplained := f.Check != "" || lacksSetup(n) == nil; looksWell && !hasOtherCause && isUnexplained {
 		m.fields = softwareFields + " " + networkFields
 	}
 	return m
@@ -126,6 +126,6 @@ func (n *node) wasRejected(boot int) bool {
 func (n *node) hasProvenVersion(b inventory.Boot) bool {
 	check := n.lastFailure().Check
 	return history.Reached(b, plan.StageSuccess) && slices.ContainsFunc(n.site.Inventory.Proof(b.Version).Trials, func(t inventory.Trial) bool {
-		return t.BackAndHealthy && (t.SSH || !n.site.RefusesSSH[n.Name]) && (check == "" || slices.Contains(t.Checks, check))
+		return t.BackAndHealthy && (t.SSH || !n.lacksSSH()) && (check == "" || slices.Contains(t.Checks, check))
 	})
 }

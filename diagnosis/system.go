@@ -192,8 +192,11 @@ func namedInterfaces(n *node) (names []string) {
 	return names
 }
 
+// lacksSSH also has the finding of the status, because a request for the whole cluster probes only some nodes.
+func (n *node) lacksSSH() bool { return n.state.NoSSH || n.site.RefusesSSH[n.Name] }
+
 func refusesSSH(n *node) *match {
-	if !n.site.RefusesSSH[n.Name] || n.state.State != state.Up {
+	if !n.lacksSSH() || n.state.State != state.Up {
 		return nil
 	}
 	system := "the system on the disk"

@@ -3778,9 +3778,10 @@ components:
           description: of the group
           type: string
         drafts:
-          description: indexes in drafts
+          description: that the node may try
           items:
             format: int64
+            minimum: 0
             type: integer
           type:
             - array
@@ -5104,12 +5105,15 @@ components:
           type: integer
         name:
           type: string
+        path:
+          type: string
         reload:
           description: command that a sync runs for the draft
           type: string
       required:
         - id
         - name
+        - path
       type: object
     SetupFile:
       additionalProperties: false
@@ -7393,6 +7397,14 @@ paths:
     get:
       description: "Role: reader"
       operationId: get-drafts
+      parameters:
+        - description: file, or directory with a final slash
+          explode: false
+          in: query
+          name: name
+          schema:
+            description: file, or directory with a final slash
+            type: string
       responses:
         "200":
           content:

@@ -58,10 +58,8 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 		return nil, nil
 	case inventory.RecordRollout:
 		return nil, recordRollout(tx, c)
-	case inventory.RecordTrials:
-		return nil, tx.RecordTrials(c)
 	case inventory.PromoteFiles:
-		return nil, tx.RecordTrials(inventory.RecordTrials(c))
+		return nil, tx.PromoteFiles(c)
 	case inventory.AcceptCertificates:
 		return nil, acceptCertificates(tx, c)
 	case inventory.CreateInvite:

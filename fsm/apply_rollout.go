@@ -31,7 +31,7 @@ func recordRollout(tx *inventory.Tx, c inventory.RecordRollout) error {
 		rollBackGroup(tx, r)
 	}
 	if c.Files != nil {
-		return tx.RecordTrials(*c.Files)
+		return tx.PromoteFiles(*c.Files)
 	}
 	return nil
 }

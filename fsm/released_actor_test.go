@@ -245,7 +245,7 @@ func (a *storyActor) recordCommands(version string) map[string]inventory.Command
 	firmware := seen
 	firmware.Firmware = true
 	boot := inv.FinishedBoots(n.ID)
-	trials := inventory.RecordTrials{Revision: inv.Staging().Revision, Trials: []inventory.FileTrial{
+	trials := inventory.PromoteFiles{Revision: inv.Staging().Revision, Trials: []inventory.FileTrial{
 		{Node: n.ID, Name: "n1", At: a.now, Drafts: map[string]string{"a": "b"}, Version: version, Failure: "no SSH"},
 	}}
 	for _, d := range inv.FileDrafts() {
@@ -253,9 +253,9 @@ func (a *storyActor) recordCommands(version string) map[string]inventory.Command
 	}
 	canary := inventory.Attempt{Node: n.ID, Revision: inv.Attempt(n.ID).Revision, Files: trials.Promoted, FailedUnits: []string{"a.service"}}
 	return map[string]inventory.Command{
-		"promote-files":   inventory.PromoteFiles(trials),
-		"sync-promotes":   trials,
-		"stale-trials":    inventory.RecordTrials{Revision: 99},
+		"promote-files":   trials,
+		"sync-promotes":   inventory.RecordRollout{Files: &trials},
+		"stale-trials":    inventory.PromoteFiles{Revision: 99},
 		"boot-promotes":   inventory.RecordRollout{Attempts: []inventory.Attempt{canary}, Files: &trials},
 		"lost-ssh":        inventory.RecordStatus{SSH: []inventory.SSHRecord{{Node: n.ID, Reported: inv.StoredStatus(n.ID).Time, Lost: a.now}}},
 		"seen":            inventory.RecordStatus{Sightings: []inventory.Sighting{seen}},

@@ -22,7 +22,7 @@ var since = map[string]int{
 	"record-rollout": 9, "record-tests": 9, "record-bmc-setup": 9,
 	"release-addresses": 10, "select-netboot": 10, "start-netboot": 10, "record-upload": 10,
 	"promote-version": 11,
-	"roll-back":       12, "record-trials": 12, "promote-files": 12,
+	"roll-back":       12, "promote-files": 12,
 }
 
 // CheckRequest returns an error if the rules of this release refuse a new command. A head calls CheckRequest before the
@@ -100,7 +100,6 @@ var verbs = map[string]reflect.Type{
 	"publish-version":   reflect.TypeFor[PublishVersion](),
 	"promote-version":   reflect.TypeFor[PromoteVersion](),
 	"roll-back":         reflect.TypeFor[RollBack](),
-	"record-trials":     reflect.TypeFor[RecordTrials](),
 	"promote-files":     reflect.TypeFor[PromoteFiles](),
 	"record-holder":     reflect.TypeFor[RecordHolder](),
 	"delete-version":    reflect.TypeFor[DeleteVersion](),

@@ -31,17 +31,12 @@ type FileTrial struct {
 	Failure string            `json:"failure,omitempty"` // empty while the trial has no result
 }
 
-// RecordTrials replaces the trials, and promotes drafts. It fails with KindInUse if the trials or one of these drafts have changed.
-type RecordTrials struct {
+// PromoteFiles promotes drafts, and replaces the trials. It fails with KindInUse if the trials or one of these drafts have changed.
+type PromoteFiles struct {
 	Revision uint64      `json:"revision"`
 	Trials   []FileTrial `json:"trials,omitempty"`
 	Promoted []ID        `json:"promoted,omitempty"`
 }
-
-func (c RecordTrials) Validate() error { return nil }
-
-// PromoteFiles is RecordTrials for a promotion without a canary.
-type PromoteFiles RecordTrials
 
 func (c PromoteFiles) Validate() error { return nil }
 
@@ -53,8 +48,8 @@ func (inv *Inventory) Staging() Staging {
 	return Staging{}
 }
 
-// RecordTrials applies the command.
-func (tx *Tx) RecordTrials(c RecordTrials) error {
+// PromoteFiles applies the command.
+func (tx *Tx) PromoteFiles(c PromoteFiles) error {
 	s := tx.Staging()
 	promoted := 0
 	for stored := range each[PromotedFile](&tx.Inventory, tPromoted, "id") {

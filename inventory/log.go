@@ -183,13 +183,12 @@ func action(c Command) string {
 	if request, ok := c.(ReinstallNodes); ok && request.KeepSystem {
 		return "adopt-disks"
 	}
-	_, isTrial := c.(RecordTrials)
-	switch r, isRollout := c.(RecordRollout); { // neither command changes other objects
+	switch r, isRollout := c.(RecordRollout); { // it changes no other object
 	case r.Rollbacks != nil:
 		return Verb(RollBack{})
 	case r.Promotions != nil:
 		return Verb(PromoteVersion{})
-	case isRollout, isTrial:
+	case isRollout:
 		return PromotedByCanary
 	}
 	apply, ok := c.(Apply)

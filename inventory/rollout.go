@@ -167,8 +167,8 @@ type RecordRollout struct {
 	// Promotions has the drafts whose canaries have returned, and Rollbacks the promoted versions with which too many nodes have failed.
 	Promotions []GroupVersion `json:"promotions,omitempty" since:"11"`
 	Rollbacks  []GroupVersion `json:"rollbacks,omitempty" since:"12"`
-	// Files has the trials of the canaries that get drafts of files.
-	Files *RecordTrials `json:"files,omitempty" since:"12"`
+	// Files has the trials of the canaries that get drafts of files, also in a sync.
+	Files *PromoteFiles `json:"files,omitempty" since:"12"`
 }
 
 func (c RecordRollout) Validate() error { return nil }

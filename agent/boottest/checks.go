@@ -223,7 +223,7 @@ const probeFile = "/etc/luna-test"
 
 // checkSync syncs the node with one more file. Each other change shows that the start has changed a file of the site.
 func (r *run) checkSync(ctx context.Context, sh *shell) api.TestCheck {
-	setups, err := filesync.Collect(r.head.view(), []*inventory.Node{r.node}, func(*inventory.Node) []inventory.FileDraft { return nil })
+	setups, err := filesync.Collect(r.head.view(), []*inventory.Node{r.node})
 	if err != nil {
 		return failed("sync", err.Error())
 	}

@@ -59,7 +59,8 @@ func (w *sshWatch) round(inv *inventory.Inventory, pinged map[inventory.ID]inven
 		n, exists := inv.NodeByID(id)
 		s := inv.StoredStatus(id)
 		hasAnswered := s.SSH.Reported.Equal(s.Time) && s.SSH.Lost.IsZero()
-		if !exists || !s.Up || s.Stage == "" || hasAnswered {
+		runsBootedSystem := exists && s.Up && s.Stage != ""
+		if !runsBootedSystem || hasAnswered {
 			delete(w.waiting, id)
 			continue
 		}

@@ -1,34 +1,17 @@
 package redeploy
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/filesync"
-	"github.com/clustervision/luna/rollout/drafts"
 )
 
 // This file stores what syncs report: see [filesync.Heads].
 
 // RecordTrial applies the message about a canary. The log credits a promotion to a person.
 func (s *Steps) RecordTrial(ctx context.Context, by inventory.Asker, t filesync.SyncTrial) error {
-	head := turnsOf(s.mesh, by)
-	for ctx.Err() == nil {
-		inv, now, err := head.Read(ctx)
-		if err != nil {
-			return err
-		}
-		l := drafts.Of(inv)
-		refusal := l.Handle(t, now)
-		if c := l.Record(); c != nil {
-			err = head.Commit(ctx, *c)
-		}
-		if err == nil || inventory.AsError(err).Kind != inventory.KindInUse {
-			return cmp.Or(err, refusal)
-		}
-	}
-	return ctx.Err()
+	return turnsOf(s.mesh, by).RecordTrial(ctx, t)
 }
 
 // RecordSyncs stores which files and accounts nodes have got.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/redeploy"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
@@ -56,42 +58,34 @@ func withoutNetboots(inv *inventory.Inventory, nodes []*inventory.Node) (others 
 }
 
 // syncHeads is the local head as [filesync.Heads].
-type syncHeads struct{ *Server }
+type syncHeads struct {
+	*redeploy.Steps
+	mesh *mesh.Mesh
+}
 
 func (s syncHeads) Setups(_ context.Context, selection, which string) (filesync.Setups, error) {
-	inv := s.Mesh.View()
+	inv := s.mesh.View()
 	nodes, err := selectNodes(inv, "", selection)
 	if err != nil {
 		return filesync.Setups{}, err
 	}
 	nodes, leftOut := maintenance.LeaveOut(selection, nodes, maintenance.OfNode)
 	nodes, skipped := withoutNetboots(inv, nodes)
-	waiting := drafts.Of(inv)
-	setups, err := filesync.Collect(inv, nodes, func(n *inventory.Node) []inventory.FileDraft { return waiting.ForSync(n, which) })
-	if err != nil {
-		return setups, err
+	setups, err := drafts.Setups(inv, nodes, which)
+	if err == nil {
+		addReceipts(inv, nodes, setups)
+		setups.Warnings = slices.Concat(leftOut, skipped, failedSettings(inv, nodes), setups.Warnings)
 	}
-	addReceipts(inv, nodes, setups)
-	setups.Warnings = slices.Concat(leftOut, skipped, failedSettings(inv, nodes))
-	setups.Warnings = append(setups.Warnings, waiting.Skipped(nodes, which)...)
-	return setups, nil
+	return setups, err
 }
 
 func (s syncHeads) RecordTrial(ctx context.Context, t filesync.SyncTrial) error {
-	return s.Redeploy.RecordTrial(ctx, caller(ctx).Asker(), t)
-}
-
-func (s syncHeads) RecordSyncs(ctx context.Context, receipts []filesync.Receipt) error {
-	return s.Redeploy.RecordSyncs(ctx, receipts)
-}
-
-func (s syncHeads) RecordSurveys(ctx context.Context, surveys []filesync.Survey) error {
-	return s.Redeploy.RecordSurveys(ctx, surveys)
+	return s.Steps.RecordTrial(ctx, caller(ctx).Asker(), t)
 }
 
 // syncRoutes registers the operations for the sync of running nodes. Only the record of a sync, and drafts, need a quorum.
 func (s *Server) syncRoutes() {
-	heads := syncHeads{s}
+	heads := syncHeads{s.Redeploy, s.Mesh}
 	register(s, api.RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]filesync.Receipt]) (*none, error) {
 		return &none{}, s.Redeploy.RecordSyncs(ctx, in.Body)
 	})

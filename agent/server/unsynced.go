@@ -16,7 +16,8 @@ const maxSelection = 200
 
 // makesDrafts reports whether a change leaves a new draft of a file.
 func makesDrafts(before, after *inventory.Inventory) bool {
-	return before.Revision("promoted-file") != after.Revision("promoted-file") && len(lists.Without(drafts.IDs(after.FileDrafts()), drafts.IDs(before.FileDrafts()))) > 0
+	mayDiffer := before.Revision("promoted-file") != after.Revision("promoted-file")
+	return mayDiffer && len(lists.Without(drafts.IDs(after.FileDrafts()), drafts.IDs(before.FileDrafts()))) > 0
 }
 
 // unsynced returns a selection with the running nodes whose files or accounts a change affects, or "". In place of a long hostlist,

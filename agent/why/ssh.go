@@ -57,17 +57,6 @@ func sshTargets(f diagnosis.Facts, isNeighbour func(netip.Addr) bool) (targets [
 	return targets
 }
 
-// withLostSSH adds the nodes of the status, which a request for the whole cluster may not have asked.
-func withLostSSH(refusing map[string]bool, states []state.NodeState) map[string]bool {
-	all := map[string]bool{}
-	for _, s := range states {
-		if s.NoSSH || refusing[s.Name] {
-			all[s.Name] = true
-		}
-	}
-	return all
-}
-
 // bootAddress returns the address at which the heads ping a node, with its network. The network is nil if there is no such address.
 func bootAddress(inv *inventory.Inventory, name string) (netip.Addr, *inventory.Network) {
 	n, ok := inv.Node(name)

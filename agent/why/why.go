@@ -103,7 +103,6 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 		f.Power, f.Console = e.machines(ctx, asked[:min(len(asked), maxAsked)], maxAge)
 	})
 	parts.Wait()
-	f.RefusesSSH = withLostSSH(f.RefusesSSH, f.States)
 	f.Cluster.Findings = slices.Concat(f.Cluster.Findings, conflicts)
 	if !finding.WantsNotes(ctx) {
 		return diagnosis.Explain(f)

@@ -36,6 +36,10 @@ func TestChangesThatStopBoots(t *testing.T) {
 		expectReview(t, m, document(t, "", strings.Replace(change, "%s", "", 1)), want)
 	}
 
+	if got := review(t, m, document(t, "", strings.Replace(fstab, "%s", "", 1))); strings.Contains(got, "luna file edit") {
+		t.Errorf("the advice concerns a file that does not exist: %s", got)
+	}
+
 	// What an earlier release has stored can still be edited.
 	store(t, m, document(t, "", strings.Replace(fstab, "%s", "", 1)))
 	expectReview(t, m, document(t, "", strings.Replace(fstab, "%s", "# more", 1)), "/etc/fstab needs disks")

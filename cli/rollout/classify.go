@@ -167,7 +167,8 @@ func (r *rollout) planTest(ctx context.Context, n *node, peers *peers) {
 	brokeByItself := !looksWell && !mayBeDamaged
 	n.isUnwell = s.Excused || n.wasOverruled || brokeByItself
 	if !r.DryRun {
-		if hasCheck := r.Check != "" || n.api.Check != ""; !looksWell || hasCheck || s.Failure != "" {
+		hasCheck := r.Check != "" || n.api.Check != ""
+		if !looksWell || hasCheck || s.Failure != "" {
 			n.State = Pending
 			n.action = test
 			n.turn = canary.Turn{Health: health}

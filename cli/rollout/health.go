@@ -26,7 +26,8 @@ func (t *turn) examine(ctx context.Context) *failure {
 	reach := t.cluster.Reach(ctx, t.node)
 	t.record.SSH, t.record.Login, t.survey = reach == filesync.Answers, false, filesync.Survey{}
 	health := t.health
-	health.Login = health.Login || (reach != filesync.Silent && hasAdmitted(t.cluster, t.node)) || t.needsGroupCheck(t.node)
+	hadLogin := reach != filesync.Silent && hasAdmitted(t.cluster, t.node)
+	health.Login = health.Login || hadLogin || t.needsGroupCheck(t.node)
 	health.SSH = health.SSH || health.Login || t.Check != ""
 	if reason, isFinal := health.Lack(t.node.State, t.record.SSH); reason != "" {
 		return &failure{kind: kindOf(isFinal), reason: reason}

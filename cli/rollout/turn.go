@@ -250,7 +250,8 @@ func (t *turn) test(ctx context.Context) {
 	target := t.node.State.Target
 	lack := cmp.Or(t.lacks(ctx), t.otherTest(standing))
 	mayBeStarting := standing.Failure == "" && !mayRetry(t.node)
-	if lack != nil && !lack.isLasting() && mayBeStarting && ctx.Err() == nil {
+	mayPass := lack != nil && !lack.isLasting()
+	if mayPass && mayBeStarting && ctx.Err() == nil {
 		t.tell("repeating the test until the timeout: " + lack.text())
 		lack = t.repeatTest(ctx)
 	}

@@ -53,9 +53,10 @@ func (r *rollout) choose(selection string, all []api.Deployment) error {
 	}
 	for _, group := range slices.Sorted(maps.Keys(newestFiles)) {
 		const line = "staying on the promoted files, although some have drafts"
+		mayTry := all[0].IsAdmin && !r.Promoted && !r.Settings
 		switch {
 		case newestFiles[group] == 0:
-		case namesGroup(selection, group) && all[0].IsAdmin && !r.Promoted && !r.Settings:
+		case mayTry && namesGroup(selection, group):
 			r.drafts.ChooseFiles(group, newestFiles[group])
 		default:
 			lines[line] = append(lines[line], group)

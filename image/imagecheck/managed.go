@@ -45,7 +45,7 @@ func StopsBoot(image Image, file Managed) string {
 	if file.Path != bootfiles.Fstab || file.ForOneNode || !slices.ContainsFunc(c.groups(), lacksFileSystem) {
 		return ""
 	}
-	return c.foreignDisks()[0]
+	return strings.Replace(c.foreignDisks()[0], c.onHead(file.Path), "the file", 1) // Luna does not store it
 }
 
 // Examines reports whether a rule reads the managed files with a path.

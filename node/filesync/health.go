@@ -14,12 +14,8 @@ import (
 
 // This file tests whether a node works after a change.
 
-const (
-	// settleTime is the time in which a restarted service must not crash on a canary.
-	settleTime = 2 * time.Second
-	// checkAttempts gives restarted services some seconds to pass the check of their group.
-	checkAttempts = 5
-)
+// checkAttempts gives restarted services some seconds to pass the check of their group.
+const checkAttempts = 5
 
 // Units is the state of the systemd units of a node.
 type Units struct {
@@ -31,13 +27,25 @@ type Units struct {
 // Troubled returns the units that have failed, with those that systemd restarts. It is nil if the node has no systemd.
 func (u Units) Troubled() []string { return append(slices.Clone(u.Failed), u.Restarting...) }
 
-// NewFailures describes the units that have failed and were not troubled before, or returns "". before is nil if it is unknown.
+// newlyTroubled returns the units that were not troubled before, or nil. before is nil if it is unknown.
+func newlyTroubled(units, before []string) []string {
+	return lists.Filter(units, func(unit string) bool { return before != nil && !slices.Contains(before, unit) })
+}
+
+// NewFailures describes the newly troubled units, or returns "".
 func NewFailures(units, before []string) string {
-	failed := lists.Without(units, before)
-	if before == nil || len(failed) == 0 {
+	failed := newlyTroubled(units, before)
+	if failed == nil {
 		return ""
 	}
 	return plural.Form(len(failed), "the unit "+failed[0]+" has failed", "the units "+plural.List(failed)+" have failed")
+}
+
+// settle gives a restarted service the time to crash. Between two restarts, it would look well.
+func (s *shell) settle() {
+	if s.unitsBefore() != nil {
+		time.Sleep(2 * time.Second)
+	}
 }
 
 func (s *shell) units() (u Units) {
@@ -70,10 +78,14 @@ func WithoutOutput(problem string) string {
 	return problem
 }
 
-// check runs the check of a group, which may be "". It returns a problem, or "".
-func (s *shell) check(command string, attempts int) (problem string, _ error) {
-	for ; command != ""; attempts-- {
-		output, err := s.reload(command)
+// examine runs the check of a group, which may be "", and after a change looks at the units too. It returns a failure, or "".
+func (s *shell) examine(check string, hasChanged bool) (failure string, _ error) {
+	attempts := 1
+	if hasChanged {
+		failure, attempts = NewFailures(s.units().Troubled(), s.unitsBefore()), checkAttempts
+	}
+	for ; failure == "" && check != ""; attempts-- {
+		output, err := s.reload(check)
 		switch {
 		case err == nil:
 			return "", nil
@@ -84,5 +96,5 @@ func (s *shell) check(command string, attempts int) (problem string, _ error) {
 		}
 		time.Sleep(time.Second)
 	}
-	return "", nil
+	return failure, nil
 }

@@ -240,9 +240,9 @@ test_sshd() {
 	output=$(timeout 20 sshd -t 2>&1 </dev/null) || fail "$(printf '%s\n' "$output" | tail -n 2 | tr -d '\r' | tr '\n' ' ')"
 }
 
-# reload_sshd makes the server read its configuration, and gives it the time. A server that starts for each connection has no such file.
+# reload_sshd makes the server read a valid configuration, and gives it the time. A server that starts for each connection has no such file.
 reload_sshd() {
-	read -r pid </run/sshd.pid && read -r name <"/proc/$pid/comm" && [ "$name" = sshd ] && kill -HUP "$pid" && sleep 1
+	test_sshd && read -r pid </run/sshd.pid && read -r name <"/proc/$pid/comm" && [ "$name" = sshd ] && kill -HUP "$pid" && sleep 1
 }
 
 # The operations of a redeployment.

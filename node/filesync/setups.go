@@ -2,14 +2,11 @@ package filesync
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
-	"fmt"
 	"net/netip"
 	"reflect"
 	"slices"
 
-	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/node/templates"
 	"github.com/clustervision/luna/plan"
@@ -22,6 +19,14 @@ type Setups struct {
 	Accounts [][]SetupAccount `json:"accounts" doc:"lists of accounts, with the hashes of their passwords"`
 	Drafts   []SetupDraft     `json:"drafts,omitempty" doc:"drafts among the files"`
 	Warnings []string         `json:"warnings,omitempty" doc:"about settings and drafts of these nodes that have failed on a canary"`
+}
+
+// SetupDraft is the draft of a file.
+type SetupDraft struct {
+	ID     inventory.ID `json:"id"`
+	Name   string       `json:"name"`
+	Path   string       `json:"path"`
+	Reload string       `json:"reload,omitempty" doc:"command that a sync runs for the draft"`
 }
 
 // SetupFile is a file as a node gets it.
@@ -42,9 +47,10 @@ type NodeSetup struct {
 	Accounts   int        `json:"accounts" doc:"index in accounts"`
 	Unrendered []string   `json:"unrendered,omitempty" doc:"paths of the files whose templates have failed"`
 	Problems   []string   `json:"problems,omitempty" doc:"errors of these templates"`
-	Drafts     []int      `json:"drafts,omitempty" doc:"indexes in drafts"`
-	GroupSize  int        `json:"group_size,omitempty" doc:"number of nodes in the group"`
-	Check      string     `json:"check,omitempty" doc:"of the group"`
+
+	Drafts    []inventory.ID `json:"drafts,omitempty" doc:"that the node may try"`
+	GroupSize int            `json:"group_size,omitempty" doc:"number of nodes in the group"`
+	Check     string         `json:"check,omitempty" doc:"of the group"`
 
 	Held map[string]string `json:"held,omitempty" doc:"reload commands of these templates, each with a path; the commands must not run"`
 
@@ -56,29 +62,25 @@ type NodeSetup struct {
 // maxSetups limits the different contents in one Setups, in bytes.
 const maxSetups = 256 << 20
 
-// Collect renders the setups of nodes. draftsOf returns the drafts that a node gets in place of the promoted files.
-func Collect(inv *inventory.Inventory, nodes []*inventory.Node, draftsOf func(*inventory.Node) []inventory.FileDraft) (Setups, error) {
+// Collect renders the setups of nodes.
+func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) {
 	type attributes struct {
 		path, link, owner, group, reload string
 		mode                             uint32
 		secret                           bool
 	}
 	all := Setups{Nodes: make([]NodeSetup, 0, len(nodes)), Files: []SetupFile{}, Accounts: [][]SetupAccount{}}
-	views := map[string]*view{}
+	renderer := templates.New(inv)
 	indexes := map[attributes]map[string]int{}
 	last := map[attributes]int{} // spares the hash of a long list that the previous node has too
 	size := 0
 	var accounts []plan.Account // the last list
 	for _, n := range nodes {
-		v := all.viewFor(inv, draftsOf(n), views)
-		setup, problems := v.renderer.Setup(n)
+		setup, problems := renderer.Setup(n)
 		node := Locate(inv, n)
-		if node.Drafts = v.drafts; v.drafts != nil {
-			node.GroupSize = inv.CountNodes(n.Group)
-		}
 		node.Unrendered = setup.Unrendered
 		node.Problems = problems
-		node.Held = heldReloads(v.inv, n, setup.Unrendered)
+		node.Held = heldReloads(inv, n, setup.Unrendered)
 		for _, f := range setup.Files {
 			key := attributes{f.Path, f.Link, f.Owner, f.Group, f.Reload, f.Mode, f.Secret}
 			i, ok := last[key]
@@ -112,30 +114,6 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node, draftsOf func(*i
 		all.Nodes = append(all.Nodes, node)
 	}
 	return all, nil
-}
-
-// view is the inventory for the nodes that get the same drafts.
-type view struct {
-	inv      *inventory.Inventory
-	renderer *templates.Renderer
-	drafts   []int
-}
-
-// viewFor returns a known view, or adds the drafts to the setups. A draft can be in several views.
-func (s *Setups) viewFor(inv *inventory.Inventory, drafts []inventory.FileDraft, known map[string]*view) *view {
-	ids := lists.Map(drafts, func(d inventory.FileDraft) inventory.ID { return d.ID })
-	key := fmt.Sprint(ids)
-	if known[key] != nil {
-		return known[key]
-	}
-	v := &view{inv: inv.Trying(ids)}
-	v.renderer = templates.New(v.inv)
-	for _, d := range drafts {
-		v.drafts = append(v.drafts, len(s.Drafts))
-		s.Drafts = append(s.Drafts, SetupDraft{ID: d.ID, Name: d.Name, Reload: *cmp.Or(cmp.Or(d.File, d.Promoted).Reload, new(""))})
-	}
-	known[key] = v
-	return v
 }
 
 // heldReloads returns NodeSetup.Held.

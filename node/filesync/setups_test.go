@@ -47,7 +47,7 @@ func TestCollect(t *testing.T) {
 	}
 	inv := m.View()
 	all := slices.Collect(inv.Nodes())
-	collected, err := Collect(inv, all, func(*inventory.Node) []inventory.FileDraft { return nil })
+	collected, err := Collect(inv, all)
 	if err != nil {
 		t.Fatal(err)
 	}

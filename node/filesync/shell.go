@@ -42,6 +42,8 @@ type shell struct {
 	progress    func()        // is called after each reply; may be nil
 	loginKey    string        // see nodefiles.Options
 	copyTimeout time.Duration // of a preview
+
+	unitsBefore func() []string // the troubled units at its first call
 }
 
 // startShell defines the functions in a shell. It also returns what the login has printed.

@@ -17,7 +17,6 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clustervision/luna/internal/lists"
 	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
@@ -149,21 +148,13 @@ func (s Syncer) syncNode(ctx context.Context, setups Setups, n NodeSetup) (resul
 	}
 	err = s.on(ctx, n, setup, func(sh *shell) (err error) {
 		survey = sh.survey(n)
-		before := sync.OnceValue(func() []string { return sh.units().Troubled() })
-		options := optionsOf(sh, n, s.Request)
-		options.Reload = func(command string) (string, error) {
-			before()
-			return sh.reload(command)
-		}
-		if result, err = nodefiles.Apply(sh, setup, options); err != nil || s.Request.DryRun {
+		if result, err = nodefiles.Apply(sh, setup, optionsOf(sh, n, s.Request)); err != nil || s.Request.DryRun {
 			return err
 		}
-		units, attempts := "", 1
-		if hasReloaded(result) {
-			units, attempts = NewFailures(sh.units().Troubled(), before()), checkAttempts
+		failure, err := sh.examine(n.Check, hasReloaded(result))
+		if failure != "" {
+			result.Problems = append(result.Problems, failure)
 		}
-		check, err := sh.check(n.Check, attempts)
-		result.Problems = append(result.Problems, lists.Without([]string{units, check}, []string{""})...)
 		return err
 	})
 	return result, survey, err
@@ -189,6 +180,7 @@ func (s Syncer) on(ctx context.Context, n NodeSetup, setup plan.Setup, do func(*
 	if err == nil {
 		sh.progress = func() { silence.Reset(r.Timeout) }
 		sh.copyTimeout = min(longestCopy, r.Timeout/4)
+		sh.unitsBefore = sync.OnceValue(func() []string { return sh.units().Troubled() })
 		err = do(sh)
 	}
 	if errors.Is(err, nodefiles.ErrLost) && ctx.Err() != nil { // keeps the name of the step
@@ -198,7 +190,11 @@ func (s Syncer) on(ctx context.Context, n NodeSetup, setup plan.Setup, do func(*
 }
 
 func optionsOf(sh *shell, n NodeSetup, r SyncRequest) nodefiles.Options {
-	options := nodefiles.Options{DryRun: r.DryRun, Reload: sh.reload, Installed: true, Held: n.Held}
+	options := nodefiles.Options{DryRun: r.DryRun, Installed: true, Held: n.Held}
+	options.Reload = func(command string) (string, error) {
+		sh.unitsBefore()
+		return sh.reload(command)
+	}
 	if !r.AllowLockout {
 		options.LoginKey = sh.loginKey
 	}

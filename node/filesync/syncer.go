@@ -53,7 +53,7 @@ func (s Syncer) Sync(ctx context.Context, selection string, setups Setups) error
 		s.runRecorded(ctx, setups, s.Done)
 		return nil
 	}
-	trials := s.tryDrafts(ctx, setups)
+	trials := s.tryDrafts(ctx, setups.Nodes)
 	promoted, err := s.Heads.Setups(ctx, selection, NoDrafts)
 	if err != nil {
 		for _, name := range slices.Sorted(maps.Keys(trials)) {
@@ -69,6 +69,9 @@ func (s Syncer) Sync(ctx context.Context, selection string, setups Setups) error
 func (r SyncResult) after(trial SyncResult) SyncResult {
 	r.Changes = append(trial.Changes, lists.Without(r.Changes, trial.Changes)...)
 	r.Problems = append(trial.Problems, r.Problems...)
+	if trial.Error != "" && r.Error != "" {
+		r.Problems = append(r.Problems, "the node may keep the drafts until a sync or an installation succeeds")
+	}
 	r.Notes = lists.AppendNew(trial.Notes, r.Notes...)
 	r.Promoted = trial.Promoted
 	return r.withState()

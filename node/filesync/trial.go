@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
-	"sync"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/clustervision/luna/internal/lists"
+	"github.com/clustervision/luna/internal/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/plan"
 	"github.com/clustervision/luna/plan/nodefiles"
@@ -42,191 +44,160 @@ const trialTimeout = 15 * time.Second
 // trial is the test of some drafts on a node.
 type trial struct {
 	Syncer
-	node   NodeSetup
-	drafts []SetupDraft
-	wasFit bool
+	wasFit bool // the node has passed its check beforehand
 
-	wanted, old     plan.Setup
-	before          *baseline // nil until the node gets the drafts
-	hasReloadedSSHD bool
-	verdict
-	result SyncResult // without the problems that the last step of the sync finds again
+	node    NodeSetup
+	drafts  []SetupDraft
+	message SyncTrial
+	result  SyncResult // without the problems that the last step of the sync finds again
 }
 
-// verdict is the result of a trial.
-type verdict struct {
-	reason       string // empty if the node has passed
-	innocent     []inventory.ID
-	showsNothing bool
-}
-
-// baseline is what was wrong with a node before its trial.
-type baseline struct {
-	units         []string
-	hasBrokenSSHD bool
-}
-
-func (s *shell) baseline() baseline {
-	_, err := s.call("test_sshd")
-	return baseline{s.units().Troubled(), err != nil}
-}
-
-// begin reads the setups with and without the drafts, because the heads may be gone later, and records the trial.
-func (t *trial) begin(ctx context.Context, setups Setups) error {
-	promoted, err := t.Heads.Setups(ctx, t.node.Name, NoDrafts)
+// run tries the drafts that the heads permit a node. An interruption does not leave the node with them.
+func (t *trial) run(interrupt context.Context, name string) SyncResult {
+	ctx := context.WithoutCancel(interrupt)
+	old, err := t.read(ctx, name, NoDrafts) // the heads may be gone later
+	wanted, draftErr := t.read(ctx, name, t.Request.Drafts())
+	if err = cmp.Or(err, draftErr); err == nil && t.drafts == nil {
+		err = errors.New("another command has just taken the drafts: repeat the sync")
+	}
 	if err != nil {
-		return err
-	}
-	if len(promoted.Nodes) != 1 {
-		return errIncomplete
-	}
-	if t.old, err = promoted.setup(promoted.Nodes[0]); err != nil {
-		return err
-	}
-	if t.wanted, err = setups.setup(t.node); err != nil {
-		return err
+		return SyncResult{Problems: []string{"no draft was tried: " + err.Error()}}
 	}
 	if t.node.Receipt != nil {
 		_ = t.recordSyncs(ctx, []Receipt{t.node.Receipt.partly()}) // the next record reports a lasting error
 	}
-	return t.record(ctx, SyncTrial{Outcome: TrialBegun, Overrule: t.Request.Overrule})
+	t.message = SyncTrial{Node: name, Drafts: t.node.Drafts, Outcome: TrialBegun, Overrule: t.Request.Overrule}
+	if err = t.record(ctx); err == nil {
+		t.message.Outcome = TrialReleased
+		err = t.on(ctx, t.node, wanted, func(sh *shell) error { return t.attempt(interrupt, sh, wanted, old) })
+		if err != nil {
+			t.message.Reason = WithoutOutput(err.Error())
+		}
+		err = cmp.Or(err, t.record(ctx)) // a trial without a result keeps the drafts from other nodes too
+	}
+	names := lists.Map(t.drafts, func(d SetupDraft) string { return d.Name })
+	if err == nil {
+		t.result.Promoted = names
+	} else {
+		t.result.Problems = []string{"not promoted: " + plural.List(names) + ": " + err.Error()}
+	}
+	return t.result
 }
 
-// end records the verdict, and returns why the drafts are not promoted.
-func (t *trial) end(ctx context.Context) error {
-	if t.reason == "" {
-		return t.record(ctx, SyncTrial{Outcome: TrialPassed})
+// read sets the node and its drafts, and returns its setup.
+func (t *trial) read(ctx context.Context, name, drafts string) (plan.Setup, error) {
+	setups, err := t.Heads.Setups(ctx, name, drafts)
+	if err != nil || len(setups.Nodes) != 1 {
+		return plan.Setup{}, cmp.Or(err, errIncomplete)
 	}
-	message := SyncTrial{Outcome: TrialFailed, Reason: WithoutOutput(t.reason), Innocent: t.innocent}
-	if t.showsNothing {
-		message = SyncTrial{Outcome: TrialReleased}
-	}
-	_ = t.record(ctx, message) // a trial without a result keeps the drafts from other nodes too
-	return errors.New(t.reason)
+	t.node, t.drafts = setups.Nodes[0], setups.Drafts
+	return setups.setup(t.node)
 }
 
-func (t *trial) record(ctx context.Context, message SyncTrial) error {
+func (t *trial) record(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
-	message.Node, message.Drafts = t.node.Name, lists.Map(t.drafts, func(d SetupDraft) inventory.ID { return d.ID })
-	return t.Heads.RecordTrial(ctx, message)
+	return t.Heads.RecordTrial(ctx, t.message)
 }
 
-// run sets the verdict. The old files come back through the same login, which may be the last one that works.
-func (t *trial) run(ctx context.Context, interrupted func() error) {
-	err := t.on(ctx, t.node, t.wanted, func(sh *shell) error {
-		t.before = new(sh.baseline())
-		applied, err := nodefiles.Apply(sh, t.wanted, optionsOf(sh, t.node, t.Request))
-		t.result.Changes = resultOf(t.node, applied, nil).Changes
-		if err == nil {
-			t.verdict, err = t.judge(ctx, sh, applied)
-		}
-		if err == nil && t.reason == "" && interrupted() != nil {
-			t.verdict = verdict{reason: "the command was interrupted", showsNothing: true}
-		}
-		if err != nil || t.reason == "" {
-			return err
-		}
-		return t.restore(sh)
-	})
+// attempt sets the outcome, and returns why the node has not passed. The old files come back through the same login, which may be the
+// last one that works.
+func (t *trial) attempt(interrupt context.Context, sh *shell, wanted, old plan.Setup) error {
+	sh.unitsBefore()
+	_, wasBroken := sh.call("test_sshd")
+	t.message.Outcome = TrialFailed
+	applied, err := nodefiles.Apply(sh, wanted, optionsOf(sh, t.node, t.Request))
+	t.result.Changes = resultOf(t.node, applied, nil).Changes
 	if err == nil {
-		return
+		err = t.test(sh, applied)
 	}
-	if t.reason == "" {
-		t.verdict = verdict{reason: err.Error(), showsNothing: t.before == nil}
+	if err == nil && !t.Request.AllowLockout {
+		err = t.testLogin(context.WithoutCancel(interrupt), sh, wasBroken == nil)
 	}
-	if t.before == nil {
-		return
+	switch {
+	case err == nil && interrupt.Err() == nil:
+		t.message.Outcome = TrialPassed
+		return nil
+	case err == nil:
+		t.message.Outcome, err = TrialReleased, errors.New("the command was interrupted")
+	case !t.wasFit && strings.HasPrefix(err.Error(), CheckFailed):
+		t.message.Outcome = TrialReleased
 	}
-	if err := t.on(ctx, t.node, t.old, t.restore); err != nil {
-		t.result.Problems = []string{"the node may keep the drafts until a sync or an installation succeeds: " + err.Error()}
-	}
+	t.restore(sh, old)
+	return err
 }
 
-// judge tests the node, in this order: its drafts and their reload commands, its units, the check, the configuration of sshd, and a login.
-func (t *trial) judge(ctx context.Context, sh *shell, applied nodefiles.Result) (verdict, error) {
-	if v := blame(t.node, t.drafts, applied); v.reason != "" {
-		return v, nil
+// test returns the first problem of a draft, of its reload command, or of the node as a whole. Other files say nothing about the drafts.
+func (t *trial) test(sh *shell, applied nodefiles.Result) (first error) {
+	problems := problem.Join(applied.Problems, applied.Topics)
+	for i, path := range t.node.Unrendered {
+		problems = append(problems, problem.New(problem.Template, path, t.node.Problems[i]))
 	}
-	if t.before.units != nil && hasReloaded(applied) {
-		time.Sleep(settleTime)
+	var innocent []inventory.ID
+	for _, d := range t.drafts {
+		at := slices.IndexFunc(problems, func(p problem.Problem) bool {
+			return p.Subject == d.Path || p.Topic == problem.Topic{Kind: problem.Reload, Subject: d.Reload}
+		})
+		if at < 0 {
+			innocent = append(innocent, d.ID)
+		} else if first == nil {
+			first = errors.New(problems[at].Text)
+		}
 	}
-	if reason := NewFailures(sh.units().Troubled(), t.before.units); reason != "" {
-		return verdict{reason: reason}, nil
+	if first != nil {
+		t.message.Innocent = innocent
+		return first
 	}
-	if reason, err := sh.check(t.node.Check, checkAttempts); reason != "" || err != nil {
-		return verdict{reason: reason, showsNothing: !t.wasFit}, err
+	if hasReloaded(applied) {
+		sh.settle()
 	}
-	if t.Request.AllowLockout {
-		return verdict{}, nil
+	failure, err := sh.examine(t.node.Check, true)
+	if failure != "" {
+		return errors.New(failure)
 	}
-	if _, err := sh.call("test_sshd"); err != nil && !t.before.hasBrokenSSHD {
-		return verdict{reason: "sshd would not start again: " + err.Error()}, nil
+	return err
+}
+
+// testLogin fails unless root can log in now, and after the next start of sshd.
+func (t *trial) testLogin(ctx context.Context, sh *shell, hadValidConfig bool) error {
+	if _, err := sh.call("test_sshd"); err != nil && hadValidConfig {
+		return fmt.Errorf("sshd would not start again: %w", err)
 	}
-	if !t.before.hasBrokenSSHD && slices.ContainsFunc(t.drafts, SetupDraft.isForSSHD) { // otherwise only the next boot would lock root out
-		_, _ = sh.call("reload_sshd")
-		t.hasReloadedSSHD = true
-	}
+	t.reloadSSHD(sh)
 	for attempts := checkAttempts; ; attempts-- { // a reloaded sshd closes its port for a moment, but punishes refused keys
 		_, err := t.Login.Try(ctx, t.node, t.Request.Port)
 		sh.progress()
 		switch {
 		case err == nil:
-			return verdict{}, nil
+			return nil
 		case errors.Is(err, ErrKeysRefused):
-			return verdict{reason: "root can no longer log in: the node refuses your SSH keys"}, nil
+			return errors.New("root can no longer log in: the node refuses your SSH keys")
 		case attempts == 1 || !errors.Is(err, syscall.ECONNREFUSED):
-			return verdict{reason: "root can no longer log in: " + err.Error()}, nil
+			return fmt.Errorf("root can no longer log in: %w", err)
 		}
 		time.Sleep(time.Second)
 	}
 }
 
-// blame returns the first problem of a draft or of its reload command. Other problems say nothing about the drafts.
-func blame(n NodeSetup, drafts []SetupDraft, applied nodefiles.Result) (v verdict) {
-	problems := problem.Join(applied.Problems, applied.Topics)
-	for i, path := range n.Unrendered {
-		problems = append(problems, problem.New(problem.Template, path, n.Problems[i]))
-	}
-	for _, d := range drafts {
-		at := slices.IndexFunc(problems, func(p problem.Problem) bool {
-			return p.Subject == d.path() || p.Topic == problem.Topic{Kind: problem.Reload, Subject: d.Reload}
-		})
-		if at < 0 {
-			v.innocent = append(v.innocent, d.ID)
-		} else {
-			v.reason = cmp.Or(v.reason, problems[at].Text)
-		}
-	}
-	return v
-}
-
-// restore gives the node its promoted files, and starts the units that have failed since the baseline. A reload command may need its unit.
-func (t *trial) restore(sh *shell) error {
-	revive := func() {
-		if failed := lists.Without(sh.units().Troubled(), t.before.units); t.before.units != nil && len(failed) > 0 {
-			_, _ = sh.call(onPaths("revive", failed)) // a unit that came with a draft is gone
-		}
-	}
-	reviveOnce := sync.OnceFunc(revive)
-	options := optionsOf(sh, t.node, t.Request)
-	options.Reload = func(command string) (string, error) {
-		reviveOnce()
-		return sh.reload(command)
-	}
-	if _, err := nodefiles.Apply(sh, t.old, options); err != nil {
-		return err
-	}
-	if t.before.units != nil { // a unit between two restarts looks well, and may then reach its limit of starts
-		time.Sleep(settleTime)
-	}
-	revive()
-	if t.hasReloadedSSHD {
+func (t *trial) reloadSSHD(sh *shell) {
+	if slices.ContainsFunc(t.drafts, func(d SetupDraft) bool { return strings.HasPrefix(d.Path, "/etc/ssh/sshd_config") }) {
 		_, _ = sh.call("reload_sshd")
 	}
+}
+
+// restore gives the node its promoted files, and starts the units that have failed. The last step of the sync repeats what fails here.
+func (t *trial) restore(sh *shell, old plan.Setup) {
+	if _, err := nodefiles.Apply(sh, old, optionsOf(sh, t.node, t.Request)); err != nil {
+		t.result.Error = err.Error()
+		return
+	}
+	sh.settle()
+	if failed := newlyTroubled(sh.units().Troubled(), sh.unitsBefore()); failed != nil {
+		_, _ = sh.call(onPaths("revive", failed)) // a unit that came with a draft is gone
+	}
+	t.reloadSSHD(sh)
 	t.result.Notes = []string{"the node has its old files back"}
 	t.result.Changes = slices.DeleteFunc(t.result.Changes, func(c SyncChange) bool {
-		return slices.ContainsFunc(t.drafts, func(d SetupDraft) bool { return c.Name == d.path() || c.Name == d.Reload })
+		return slices.ContainsFunc(t.drafts, func(d SetupDraft) bool { return c.Name == d.Path || c.Name == d.Reload })
 	})
-	return nil
 }

@@ -1,10 +1,12 @@
 package canary
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/node/filesync"
 )
 
 // Head applies the requests of rollouts to the replicated inventory.
@@ -15,28 +17,44 @@ type Head struct {
 	Commit func(context.Context, inventory.Command) error
 }
 
-// Turns handles a request. If another request changes the same records first, Turns decides again.
-func (h *Head) Turns(ctx context.Context, r TurnRequest) (Turns, error) {
+// Turns handles a request of a rollout.
+func (h *Head) Turns(ctx context.Context, r TurnRequest) (answer Turns, _ error) {
+	err := h.decide(ctx, r.Drafts, func(l *Ledger) (hasChanges bool) {
+		answer = l.Handle(r)
+		return !r.Plan && (len(l.attempts) > 0 || r.Overrule != nil)
+	})
+	return answer, err
+}
+
+// RecordTrial handles the message of a sync about its canary.
+func (h *Head) RecordTrial(ctx context.Context, t filesync.SyncTrial) (refusal error) {
+	err := h.decide(ctx, nil, func(l *Ledger) (hasChanges bool) {
+		refusal = l.files.Handle(t, l.Now)
+		return l.files.Record() != nil
+	})
+	return cmp.Or(err, refusal)
+}
+
+// decide stores the changes of a decision. If another request changes the same records first, it decides again.
+func (h *Head) decide(ctx context.Context, chosen Drafts, decision func(*Ledger) (hasChanges bool)) error {
 	for ctx.Err() == nil {
 		inv, now, err := h.Read(ctx)
 		if err != nil {
-			return Turns{}, err
+			return err
 		}
-		l := NewView(inv, now, r.Drafts).ledger
-		answer := l.Handle(r)
-		hasChanges := len(l.attempts) > 0 || r.Overrule != nil
-		if r.Plan || !hasChanges {
-			return answer, nil
+		l := NewView(inv, now, chosen).ledger
+		if !decision(l) {
+			return nil
 		}
 		changes, err := l.changes()
 		if err == nil {
 			err = h.Commit(ctx, changes)
 		}
 		if err == nil || inventory.AsError(err).Kind != inventory.KindInUse {
-			return answer, err
+			return err
 		}
 	}
-	return Turns{}, ctx.Err()
+	return ctx.Err()
 }
 
 // EndHolds lets the nodes of killed commands boot the version of their group again. The leader calls it every RenewInterval.

@@ -119,6 +119,7 @@ func (l *Ledger) beginFiles(a *inventory.Attempt, f Facts) {
 func (l *Ledger) finishFiles(a inventory.Attempt, f Facts, result TurnResult) {
 	hasOnlyScript := f.Sent.At.After(a.Began) && f.Sent.Files == ""
 	hasGotAll := f.Sent.At.After(a.Began) && f.Sent.Own == f.Own && slices.Equal(a.Files, f.Files)
+	mayHaveGotAny := !a.Failure.NoBoot && !hasOnlyScript && !f.Refuses
 	reason := a.Failure.Reason
 	if IsCommand(a.Failure.Check) {
 		reason = "the node has not passed the command of --check"
@@ -126,7 +127,7 @@ func (l *Ledger) finishFiles(a inventory.Attempt, f Facts, result TurnResult) {
 	switch {
 	case result.Outcome == OutcomeHealthy && hasGotAll:
 		l.files.Pass(f.ID, a.Files)
-	case result.Outcome == OutcomeFailed && !a.Failure.NoBoot && !hasOnlyScript && !f.Refuses:
+	case result.Outcome == OutcomeFailed && mayHaveGotAny:
 		l.files.Fail(f.ID, reason, nil)
 	default:
 		l.files.Release(f.ID)

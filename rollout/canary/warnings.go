@@ -57,7 +57,7 @@ func (v *View) findWarnings() (all []Warning) {
 			}
 		}
 	}
-	for _, o := range v.ledger.files.Obstacles() {
+	for _, o := range v.ledger.files.Obstacles(v.ledger.files.Named()) {
 		isRunning := o.Failure == "" && (v.ledger.Now.Sub(o.At) < longPatience || IsBusy(v.inv.Attempt(o.Node), v.ledger.Now))
 		if n, _ := v.inv.NodeByID(o.Node); !isRunning {
 			add(o.Warning(), cmp.Or(n, new(inventory.Node)).Group, false)

@@ -55,9 +55,6 @@ func digest(parts ...any) string {
 	return hex.EncodeToString(h.Sum(nil)[:8])
 }
 
-// All returns the drafts, sorted by name.
-func (l *Ledger) All() []inventory.FileDraft { return l.drafts }
-
 // IDs returns the IDs of drafts.
 func IDs(drafts []inventory.FileDraft) []inventory.ID {
 	return lists.Map(drafts, func(d inventory.FileDraft) inventory.ID { return d.ID })
@@ -82,20 +79,14 @@ func (l *Ledger) For(n *inventory.Node) []inventory.FileDraft {
 // have got it, and after a failure only if the result can be another one.
 func (l *Ledger) Open(n *inventory.Node, version string, newest inventory.ID) []inventory.FileDraft {
 	key := fmt.Sprint(newest)
-	mayRetry := map[string]bool{} // by the digest of the draft
-	for _, t := range l.trials {
-		if t.Node != n.ID {
-			continue
-		}
+	own := lists.Filter(l.trials, func(t inventory.FileTrial) bool { return t.Node == n.ID })
+	if own != nil {
 		key = fmt.Sprintln(newest, n.Name, version)
-		isHopeless := l.wouldFailAgain(t, n, version)
-		for sum := range t.Drafts {
-			earlier, isKnown := mayRetry[sum]
-			mayRetry[sum] = (earlier || !isKnown) && !isHopeless
-		}
 	}
+	hopeless := lists.Filter(own, func(t inventory.FileTrial) bool { return l.wouldFailAgain(t, n, version) })
 	return l.reaching(n, key, func(d inventory.FileDraft) bool {
-		return d.ID <= newest && (l.trialsOf(d) == nil || mayRetry[l.sums()[d.ID]])
+		isOwnOrNew := l.isIn(d, own...) || !l.isIn(d, l.trials...)
+		return d.ID <= newest && isOwnOrNew && !l.isIn(d, hopeless...)
 	})
 }
 
@@ -128,13 +119,13 @@ func (l *Ledger) reaching(n *inventory.Node, key string, isPermitted func(invent
 	return l.usual[key]
 }
 
-func (l *Ledger) trialsOf(d inventory.FileDraft) []inventory.FileTrial {
-	return lists.Filter(l.trials, func(t inventory.FileTrial) bool { return t.Drafts[l.sums()[d.ID]] != "" })
+func (l *Ledger) isIn(d inventory.FileDraft, trials ...inventory.FileTrial) bool {
+	return slices.ContainsFunc(trials, func(t inventory.FileTrial) bool { return t.Drafts[l.sums()[d.ID]] != "" })
 }
 
 // draftsOf returns those drafts of a trial that still exist.
 func (l *Ledger) draftsOf(t inventory.FileTrial) []inventory.FileDraft {
-	return lists.Filter(l.drafts, func(d inventory.FileDraft) bool { return t.Drafts[l.sums()[d.ID]] != "" })
+	return lists.Filter(l.drafts, func(d inventory.FileDraft) bool { return l.isIn(d, t) })
 }
 
 // wouldFailAgain reports whether a trial has failed, and nothing has changed that may have been the cause.
@@ -143,7 +134,8 @@ func (l *Ledger) wouldFailAgain(t inventory.FileTrial, n *inventory.Node, versio
 	hasSameDrafts := len(present) == len(t.Drafts)
 	hasSameVersion := t.Version == "" || t.Version == version
 	hasOtherResult := func(d inventory.FileDraft) bool { return t.Drafts[l.sums()[d.ID]] != l.result(d, n) }
-	return t.Failure != "" && hasSameDrafts && hasSameVersion && !slices.ContainsFunc(present, hasOtherResult)
+	isUnchanged := hasSameDrafts && hasSameVersion && !slices.ContainsFunc(present, hasOtherResult)
+	return t.Failure != "" && isUnchanged
 }
 
 // result returns a digest of what decides about a draft on a node, besides the draft itself: its values and the check of the group.

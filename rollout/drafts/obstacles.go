@@ -16,19 +16,14 @@ type Obstacle struct {
 	Files               []inventory.FileDraft
 }
 
-// Obstacles returns the newest trial of each draft that has one.
-func (l *Ledger) Obstacles() (all []Obstacle) {
-	isNamed := map[inventory.ID]bool{}
+// Obstacles returns the newest trial of each of some drafts that has one.
+func (l *Ledger) Obstacles(drafts []inventory.FileDraft) (all []Obstacle) {
 	for _, t := range slices.Backward(l.trials) {
-		files := lists.Filter(l.draftsOf(t), func(d inventory.FileDraft) bool { return !isNamed[d.ID] })
-		for _, d := range files {
-			isNamed[d.ID] = true
-		}
 		if n, exists := l.inv.NodeByID(t.Node); exists {
 			t.Name = n.Name
 		}
-		if files != nil {
-			all = append(all, Obstacle{t, files})
+		if files := lists.Filter(drafts, func(d inventory.FileDraft) bool { return l.isIn(d, t) }); files != nil {
+			all, drafts = append(all, Obstacle{t, files}), lists.Without(drafts, files)
 		}
 	}
 	return all

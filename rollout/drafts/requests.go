@@ -2,7 +2,6 @@ package drafts
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -17,8 +16,38 @@ import (
 
 // This file answers luna node sync and luna file promote. Package canary does that for rollouts.
 
-// ForSync returns the drafts in the setup of a node. which is a result of [filesync.SyncRequest.Drafts].
-func (l *Ledger) ForSync(n *inventory.Node, which string) []inventory.FileDraft {
+// Setups renders the setups of nodes with the drafts that one of them may try. which is a result of [filesync.SyncRequest.Drafts].
+func Setups(inv *inventory.Inventory, nodes []*inventory.Node, which string) (filesync.Setups, error) {
+	l := Of(inv)
+	isWaiting, isGiven := map[inventory.ID]bool{}, map[inventory.ID]bool{}
+	for _, n := range nodes {
+		for _, d := range l.For(n) {
+			isWaiting[d.ID] = true
+		}
+		for _, d := range l.forSync(n, which) {
+			isGiven[d.ID] = true
+		}
+	}
+	given := lists.Filter(l.drafts, func(d inventory.FileDraft) bool { return isGiven[d.ID] })
+	setups, err := filesync.Collect(inv.Trying(IDs(given)), nodes)
+	for i := range setups.Nodes {
+		setups.Nodes[i].Drafts, setups.Nodes[i].GroupSize = IDs(l.forSync(nodes[i], which)), inv.CountNodes(nodes[i].Group)
+	}
+	for _, d := range given {
+		_, path := inventory.SplitFileName(d.Name)
+		reload := cmp.Or(cmp.Or(d.File, d.Promoted).Reload, new(""))
+		setups.Drafts = append(setups.Drafts, filesync.SetupDraft{ID: d.ID, Name: d.Name, Path: path, Reload: *reload})
+	}
+	skipped := lists.Filter(l.drafts, func(d inventory.FileDraft) bool { return isWaiting[d.ID] && !isGiven[d.ID] })
+	if which == filesync.OpenDrafts {
+		setups.Warnings = lists.Map(l.Obstacles(skipped), func(o Obstacle) string { return o.Warning().Text })
+	} else if skipped != nil { // also for a luna of 2.2.0, which knows no drafts
+		setups.Warnings = []string{"this sync leaves out the drafts of " + plural.List(l.Names(IDs(skipped)))}
+	}
+	return setups, err
+}
+
+func (l *Ledger) forSync(n *inventory.Node, which string) []inventory.FileDraft {
 	switch which {
 	case filesync.AllDrafts:
 		return l.For(n)
@@ -26,30 +55,6 @@ func (l *Ledger) ForSync(n *inventory.Node, which string) []inventory.FileDraft 
 		return l.Open(n, state.Version(n, state.StatusOf(l.inv, n)), math.MaxUint64)
 	}
 	return nil
-}
-
-// Skipped returns the warnings about the drafts for some nodes that none of these gets in a sync.
-func (l *Ledger) Skipped(nodes []*inventory.Node, which string) (texts []string) {
-	isSkipped := map[inventory.ID]bool{}
-	for _, n := range nodes {
-		for _, d := range l.For(n) {
-			isSkipped[d.ID] = true
-		}
-	}
-	for _, n := range nodes {
-		for _, d := range l.ForSync(n, which) {
-			delete(isSkipped, d.ID)
-		}
-	}
-	if which != filesync.OpenDrafts && len(isSkipped) > 0 { // also for a luna of 2.2.0, which knows no drafts
-		return []string{"this sync leaves out the drafts of " + plural.List(l.Names(slices.Collect(maps.Keys(isSkipped))))}
-	}
-	for _, o := range l.Obstacles() {
-		if slices.ContainsFunc(o.Files, func(d inventory.FileDraft) bool { return isSkipped[d.ID] }) {
-			texts = append(texts, o.Warning().Text)
-		}
-	}
-	return texts
 }
 
 // Handle applies the message of a sync. The changes also count after an error.
@@ -61,7 +66,7 @@ func (l *Ledger) Handle(t filesync.SyncTrial, now time.Time) error {
 	overtaken := inventory.Errorf(inventory.KindRefused, "file", "", "another command has changed one of the drafts, or tries it: repeat the sync")
 	switch t.Outcome {
 	case filesync.TrialBegun:
-		permitted := l.ForSync(n, filesync.SyncRequest{Overrule: t.Overrule}.Drafts())
+		permitted := l.forSync(n, filesync.SyncRequest{Overrule: t.Overrule}.Drafts())
 		if len(lists.Without(t.Drafts, IDs(permitted))) > 0 {
 			return overtaken
 		}
@@ -81,26 +86,36 @@ func (l *Ledger) Handle(t filesync.SyncTrial, now time.Time) error {
 	return nil
 }
 
-// Promotion returns the command that promotes the drafts of some files and directories, or all drafts. Unless overrule is set, it
-// refuses a named draft with an obstacle, and otherwise leaves that draft out with a warning.
+// Matches reports whether a file has a name, or is below a name that ends with a slash. Each file matches "".
+func Matches(name, file string) bool {
+	isDirectory := name == "" || strings.HasSuffix(name, "/")
+	return name == file || (isDirectory && strings.HasPrefix(file, name))
+}
+
+// Named returns the drafts that match one of some names, or all drafts. The two halves of a rename stay together.
+func (l *Ledger) Named(names ...string) []inventory.FileDraft {
+	fileOf := func(d inventory.FileDraft) inventory.ID { return cmp.Or(d.File, d.Promoted).ID }
+	named := lists.Filter(l.drafts, func(d inventory.FileDraft) bool {
+		return names == nil || slices.ContainsFunc(names, func(name string) bool { return Matches(name, d.Name) })
+	})
+	isNamed := lists.Set(lists.Map(named, fileOf))
+	return lists.Filter(l.drafts, func(d inventory.FileDraft) bool { return isNamed[fileOf(d)] })
+}
+
+// Promotion returns the command that promotes the [Ledger.Named] drafts. Unless overrule is set, it refuses a named draft with an
+// obstacle, and otherwise leaves that draft out with a warning.
 func Promotion(inv *inventory.Inventory, names []string, overrule bool) (_ inventory.PromoteFiles, warnings []string, _ error) {
 	l := Of(inv)
-	isNamed := func(d inventory.FileDraft) bool {
-		return slices.ContainsFunc(names, func(name string) bool {
-			return name == d.Name || (strings.HasSuffix(name, "/") && strings.HasPrefix(d.Name, name))
-		})
+	named := l.Named(names...)
+	ids := IDs(named)
+	if overrule {
+		l.Overrule(ids)
 	}
-	ids := IDs(lists.Filter(l.drafts, func(d inventory.FileDraft) bool { return names == nil || isNamed(d) }))
-	for _, o := range l.Obstacles() {
-		rest := lists.Without(ids, IDs(o.Files))
-		if overrule || len(rest) == len(ids) {
-			continue
-		}
-		if names != nil || len(rest) == 0 {
+	for _, o := range l.Obstacles(named) {
+		if ids = lists.Without(ids, IDs(o.Files)); names != nil || len(ids) == 0 {
 			return inventory.PromoteFiles{}, nil, inventory.Errorf(inventory.KindRefused, "file", o.Files[0].Name, "%s", o.Warning().Text)
 		}
-		ids, warnings = rest, append(warnings, o.Warning().Text)
+		warnings = append(warnings, o.Warning().Text)
 	}
-	l.Promote(ids)
-	return inventory.PromoteFiles{Revision: inv.Staging().Revision, Trials: l.trials, Promoted: l.promoted}, warnings, nil
+	return inventory.PromoteFiles{Revision: inv.Staging().Revision, Trials: l.trials, Promoted: ids}, warnings, nil
 }

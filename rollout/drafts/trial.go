@@ -45,13 +45,10 @@ func (l *Ledger) Release(node inventory.ID) (_ inventory.FileTrial, exists bool)
 
 // Fail ends the newest trial of a node with a failure of all its drafts, apart from those that cannot be the cause.
 func (l *Ledger) Fail(node inventory.ID, reason string, innocent []inventory.ID) {
-	t, exists := l.Release(node)
-	if !exists {
-		return
+	if t, exists := l.Release(node); exists {
+		t.Failure = reason
+		l.store(append(l.trials, l.without(t, innocent)))
 	}
-	l.forget(IDs(l.draftsOf(t)), func(other inventory.FileTrial) bool { return other.Node == node && other.Failure == "" })
-	t.Failure = reason
-	l.store(append(l.trials, l.without(t, innocent)))
 }
 
 // Pass ends the trials of a node with some drafts. It promotes these, unless one has changed, or another node has not passed with it.
@@ -59,7 +56,7 @@ func (l *Ledger) Pass(node inventory.ID, ids []inventory.ID) (isPromoted bool) {
 	l.Release(node)
 	l.forget(ids, func(t inventory.FileTrial) bool { return t.Node == node })
 	present := l.withIDs(ids)
-	if len(present) < len(ids) || slices.ContainsFunc(present, func(d inventory.FileDraft) bool { return l.trialsOf(d) != nil }) {
+	if len(present) < len(ids) || slices.ContainsFunc(present, func(d inventory.FileDraft) bool { return l.isIn(d, l.trials...) }) {
 		return false
 	}
 	l.Promote(ids)
@@ -112,9 +109,9 @@ func (l *Ledger) Triers(ids []inventory.ID) (nodes []inventory.ID) {
 }
 
 // Record returns the command that stores the changes, or nil.
-func (l *Ledger) Record() *inventory.RecordTrials {
+func (l *Ledger) Record() *inventory.PromoteFiles {
 	if !l.hasChanged {
 		return nil
 	}
-	return &inventory.RecordTrials{Revision: l.inv.Staging().Revision, Trials: l.trials, Promoted: l.promoted}
+	return &inventory.PromoteFiles{Revision: l.inv.Staging().Revision, Trials: l.trials, Promoted: l.promoted}
 }

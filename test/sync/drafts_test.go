@@ -33,6 +33,8 @@ func TestDrafts(t *testing.T) {
 		{"Operator", operatorSync},
 		{"KilledSync", killedSync},
 		{"InterruptedSync", interruptedSync},
+		{"HangingReload", hangingReload},
+		{"Rename", renamedDraft},
 		{"Secrets", secretDrafts},
 		{"Ansible", ansibleDrafts},
 	} {
@@ -206,6 +208,25 @@ func interruptedSync(c *cluster) {
 		c.Errorf("the draft is kept for node001:\n%s", out)
 	}
 	c.luna("undo")
+}
+
+// hangingReload loses the first login to the canary.
+func hangingReload(c *cluster) {
+	c.draft(map[string]fields{"/etc/hang": {"content": "x", "reload": "[ ! -e /etc/hang ] || sleep 600"}})
+	c.contains(c.sync(1, "*", "--timeout", "5s"), "not promoted: /etc/hang", "not done within 5s")
+	c.equal(c.contents("/etc/hang"), "- - -")
+	c.contains(c.luna("file", "list"), "added, failed on node001")
+	c.luna("undo")
+}
+
+// renamedDraft promotes one name of a renamed file. Booting nodes must get the file under exactly one name.
+func renamedDraft(c *cluster) {
+	c.apply(map[string]fields{"/etc/first": {"content": "x"}})
+	c.luna("file", "rename", "/etc/first", "/etc/second")
+	c.fails("'/etc/third'", "file", "promote", "/etc/third")
+	c.luna("file", "promote", "/etc/first")
+	c.sync(0, "*", "--promoted")
+	c.equal(c.contents("/etc/first")+", "+c.contents("/etc/second"), "- - -, x x x")
 }
 
 func secretDrafts(c *cluster) {
