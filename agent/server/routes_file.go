@@ -49,6 +49,9 @@ func (s *Server) fileRoutes() {
 	) (api.File, error) {
 		inv := s.Mesh.View()
 		if in.Promoted {
+			if d, isDraft := inv.FileDraft(in.Name); isDraft && d.Promoted == nil && in.Node == "" {
+				return api.File{}, inventory.Errorf(inventory.KindNotFound, "", "", "file '%s' is only a draft, so booting nodes do not get it yet", in.Name)
+			}
 			inv = inv.Promoted()
 		}
 		f, err := findFile(inv, &s.renderers, in.Name, in.Node)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"time"
 
@@ -56,6 +57,9 @@ func withoutNetboots(inv *inventory.Inventory, nodes []*inventory.Node) (others 
 	}
 	return others, warnings
 }
+
+// commandOutput matches the end of a problem with a reload command or a check, which may print secrets.
+var commandOutput = regexp.MustCompile(`(?s)(: exit status \d+): .*`)
 
 // syncHeads is the local head as [filesync.Heads].
 type syncHeads struct {
@@ -128,7 +132,7 @@ func (s *Server) syncRoutes() {
 				Heads: heads, Login: login, Request: r,
 				Done: func(result filesync.SyncResult) {
 					if isOperator {
-						result.Problems = lists.Map(result.Problems, filesync.WithoutOutput)
+						result.Problems = lists.Map(result.Problems, func(p string) string { return commandOutput.ReplaceAllString(p, "$1") })
 					}
 					progress(api.JobEvent{Phase: phaseSync, Sync: &result})
 				},

@@ -59,6 +59,14 @@ var fileStories = map[string]func(w *world){
 		w.expectFiles("good again, good again, good again", 0)
 		w.expectWarnings(0)
 	},
+	"files that a sync has given to the canary are not new to it": func(w *world) {
+		w.setFile("good news")
+		w.sync(w.hosts...)
+		w.draftFile("sshd")
+		w.expect("%cpu", with("force"), "n1 reboot", n1Fails)
+		w.expectText("only the drafts of files were new")
+		w.expectWarnings(1)
+	},
 	"files that have failed with a version get a second try with its correction": func(w *world) {
 		w.draftFile("good news")
 		w.draft("init")

@@ -70,14 +70,6 @@ func (s *shell) units() (u Units) {
 // CheckFailed begins the text about a node that has not passed the check of its group.
 const CheckFailed = "the check of the group has failed"
 
-// WithoutOutput returns a problem for people who must not see secrets, which a check may print.
-func WithoutOutput(problem string) string {
-	if strings.HasPrefix(problem, CheckFailed) {
-		return CheckFailed
-	}
-	return problem
-}
-
 // examine runs the check of a group, which may be "", and after a change looks at the units too. It returns a failure, or "".
 func (s *shell) examine(check string, hasChanged bool) (failure string, _ error) {
 	attempts := 1

@@ -1,6 +1,7 @@
 package filesync
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -56,6 +57,7 @@ func (s Syncer) Sync(ctx context.Context, selection string, setups Setups) error
 	trials := s.tryDrafts(ctx, setups.Nodes)
 	promoted, err := s.Heads.Setups(ctx, selection, NoDrafts)
 	if err != nil {
+		err = cmp.Or(context.Cause(ctx), err)
 		for _, name := range slices.Sorted(maps.Keys(trials)) {
 			s.Done(SyncResult{Node: name, State: Missed, Error: err.Error()}.after(trials[name]))
 		}

@@ -71,7 +71,7 @@ func (t *trial) run(interrupt context.Context, name string) SyncResult {
 		t.message.Outcome = TrialReleased
 		err = t.on(ctx, t.node, wanted, func(sh *shell) error { return t.attempt(interrupt, sh, wanted, old) })
 		if err != nil {
-			t.message.Reason = WithoutOutput(err.Error())
+			t.message.Reason, _, _ = strings.Cut(err.Error(), ": ") // each reader sees it, and the output of a program may have secrets
 		}
 		err = cmp.Or(err, t.record(ctx)) // a trial without a result keeps the drafts from other nodes too
 	}
@@ -106,7 +106,9 @@ func (t *trial) attempt(interrupt context.Context, sh *shell, wanted, old plan.S
 	sh.unitsBefore()
 	_, wasBroken := sh.call("test_sshd")
 	t.message.Outcome = TrialFailed
-	applied, err := nodefiles.Apply(sh, wanted, optionsOf(sh, t.node, t.Request))
+	options := optionsOf(sh, t.node, t.Request)
+	options.Due = lists.Set(lists.Map(t.drafts, func(d SetupDraft) string { return d.Path })) // only the command may be new
+	applied, err := nodefiles.Apply(sh, wanted, options)
 	t.result.Changes = resultOf(t.node, applied, nil).Changes
 	if err == nil {
 		err = t.test(sh, applied)
@@ -121,7 +123,7 @@ func (t *trial) attempt(interrupt context.Context, sh *shell, wanted, old plan.S
 	case err == nil:
 		t.message.Outcome, err = TrialReleased, errors.New("the command was interrupted")
 	case !t.wasFit && strings.HasPrefix(err.Error(), CheckFailed):
-		t.message.Outcome = TrialReleased
+		t.message.Outcome, err = TrialReleased, errors.New("the node fails the check of its group with and without them")
 	}
 	t.restore(sh, old)
 	return err
@@ -145,7 +147,9 @@ func (t *trial) test(sh *shell, applied nodefiles.Result) (first error) {
 		}
 	}
 	if first != nil {
-		t.message.Innocent = innocent
+		if t.message.Innocent = innocent; innocent != nil {
+			t.result.Notes = []string{"sync again for the drafts that are not the cause"}
+		}
 		return first
 	}
 	if hasReloaded(applied) {
@@ -196,7 +200,7 @@ func (t *trial) restore(sh *shell, old plan.Setup) {
 		_, _ = sh.call(onPaths("revive", failed)) // a unit that came with a draft is gone
 	}
 	t.reloadSSHD(sh)
-	t.result.Notes = []string{"the node has its old files back"}
+	t.result.Notes = slices.Insert(t.result.Notes, 0, "the node has its old files back")
 	t.result.Changes = slices.DeleteFunc(t.result.Changes, func(c SyncChange) bool {
 		return slices.ContainsFunc(t.drafts, func(d SetupDraft) bool { return c.Name == d.Path || c.Name == d.Reload })
 	})

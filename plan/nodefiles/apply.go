@@ -24,6 +24,8 @@ type Options struct {
 	Installed bool
 	// Held has the reload commands that must not run, each with the path of a failed file.
 	Held map[string]string
+	// Due has the paths of the files whose reload commands run even if the node already has these files.
+	Due map[string]bool
 }
 
 // Result is the result of [Apply]. It contains no secrets.

@@ -74,7 +74,8 @@ func (r *run) writeFile(f plan.File, p string, previews filePreviews) error {
 	entry.Reload = f.Reload
 	entry.Secret = entry.Secret || f.Secret
 	differs := old.Kind == Missing || len(details) > 0
-	entry.Pending = f.Reload != "" && r.Reload != nil && (entry.Pending || differs)
+	isDue := entry.Pending || differs || r.Due[f.Path]
+	entry.Pending = f.Reload != "" && r.Reload != nil && isDue
 	if !differs {
 		entry.Secret = f.Secret
 		return nil

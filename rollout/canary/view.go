@@ -67,7 +67,7 @@ func (v *View) facts(name string) (Facts, bool) {
 	f.Sent, _ = state.SentTo(n, status)
 	f.Need = settings.Need(n)
 	f.Change = v.change(f)
-	if f.Files != nil && f.Sent.Own == v.settings.Own(n) {
+	if f.Files != nil && (f.Sent.Own == v.settings.Own(n) || v.settings.Need(n) == outdated.Current) { // by its boot, or by a sync
 		f.Change = inventory.ChangesFiles
 	}
 	f.Exact = isExact(v.inv.Attempt(n.ID), f)

@@ -70,6 +70,13 @@ func (l *Ledger) withIDs(ids []inventory.ID) []inventory.FileDraft {
 	return lists.Filter(l.drafts, func(d inventory.FileDraft) bool { return isGiven[d.ID] })
 }
 
+// whole adds the other halves of renames to some drafts. With only one half, nodes would have the file twice, or not at all.
+func (l *Ledger) whole(drafts []inventory.FileDraft) []inventory.FileDraft {
+	fileOf := func(d inventory.FileDraft) inventory.ID { return cmp.Or(d.File, d.Promoted).ID }
+	isGiven := lists.Set(lists.Map(drafts, fileOf))
+	return lists.Filter(l.drafts, func(d inventory.FileDraft) bool { return isGiven[fileOf(d)] })
+}
+
 // For returns the drafts that concern a node, whatever their trials say.
 func (l *Ledger) For(n *inventory.Node) []inventory.FileDraft {
 	return l.reaching(n, "all", func(inventory.FileDraft) bool { return true })
@@ -104,17 +111,18 @@ func (l *Ledger) reaching(n *inventory.Node, key string, isPermitted func(invent
 	if known, ok := l.usual[key]; ok {
 		return known
 	}
+	isHeld := lists.Set(IDs(l.whole(slices.DeleteFunc(slices.Clone(l.drafts), isPermitted))))
 	l.usual[key] = lists.Filter(l.drafts, func(d inventory.FileDraft) bool {
 		scope, path := inventory.SplitFileName(d.Name)
 		hides := func(specific string) bool {
 			other, isDraft := l.inv.FileDraft(inventory.FileName(specific, path))
-			if isDraft && isPermitted(other) {
+			if isDraft && !isHeld[other.ID] {
 				return other.File != nil
 			}
 			return other.Promoted != nil
 		}
 		at := slices.Index(scopes, scope)
-		return at >= 0 && isPermitted(d) && !slices.ContainsFunc(scopes[:at], hides)
+		return at >= 0 && !isHeld[d.ID] && !slices.ContainsFunc(scopes[:at], hides)
 	})
 	return l.usual[key]
 }

@@ -92,14 +92,11 @@ func Matches(name, file string) bool {
 	return name == file || (isDirectory && strings.HasPrefix(file, name))
 }
 
-// Named returns the drafts that match one of some names, or all drafts. The two halves of a rename stay together.
+// Named returns the whole drafts that match one of some names, or all drafts.
 func (l *Ledger) Named(names ...string) []inventory.FileDraft {
-	fileOf := func(d inventory.FileDraft) inventory.ID { return cmp.Or(d.File, d.Promoted).ID }
-	named := lists.Filter(l.drafts, func(d inventory.FileDraft) bool {
+	return l.whole(lists.Filter(l.drafts, func(d inventory.FileDraft) bool {
 		return names == nil || slices.ContainsFunc(names, func(name string) bool { return Matches(name, d.Name) })
-	})
-	isNamed := lists.Set(lists.Map(named, fileOf))
-	return lists.Filter(l.drafts, func(d inventory.FileDraft) bool { return isNamed[fileOf(d)] })
+	}))
 }
 
 // Promotion returns the command that promotes the [Ledger.Named] drafts. Unless overrule is set, it refuses a named draft with an
@@ -112,7 +109,7 @@ func Promotion(inv *inventory.Inventory, names []string, overrule bool) (_ inven
 		l.Overrule(ids)
 	}
 	for _, o := range l.Obstacles(named) {
-		if ids = lists.Without(ids, IDs(o.Files)); names != nil || len(ids) == 0 {
+		if ids = lists.Without(ids, IDs(l.whole(o.Files))); names != nil || len(ids) == 0 {
 			return inventory.PromoteFiles{}, nil, inventory.Errorf(inventory.KindRefused, "file", o.Files[0].Name, "%s", o.Warning().Text)
 		}
 		warnings = append(warnings, o.Warning().Text)

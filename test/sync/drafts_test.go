@@ -35,6 +35,7 @@ func TestDrafts(t *testing.T) {
 		{"InterruptedSync", interruptedSync},
 		{"HangingReload", hangingReload},
 		{"Rename", renamedDraft},
+		{"NewReloadCommand", newReloadCommand},
 		{"Secrets", secretDrafts},
 		{"Ansible", ansibleDrafts},
 	} {
@@ -96,6 +97,9 @@ func failedDraft(c *cluster) {
 	c.equal(fmt.Sprint(strings.Count(c.contents("/etc/passwd"), "bob:x")), "3")
 	c.equal(read(c.atBoot(c.nodes[1])+"/etc/site"), "one\n")
 	c.fails("exit 1", "status", "--check")
+	if out := c.luna("status") + c.luna("file", "diff", "-o", "json"); strings.Contains(out, ": line 1") {
+		c.Errorf("readers see the output of a reload command:\n%s", out)
+	}
 	c.fails("has failed on node001", "file", "promote", "/etc/site")
 
 	c.contains(c.sync(0, "*"), "promoted after a test on node001: /etc/motd")
@@ -123,7 +127,7 @@ func groupCheck(c *cluster) {
 	c.luna("group", "set", "compute", "check=test ! -e /etc/nologin.d && test ! -e /tmp/broken || { echo sesame; false; }")
 	c.write("node001-root/tmp/broken", "")
 	c.draft(map[string]fields{"%compute:/etc/nologin.d": {"content": "x"}, "/etc/motd": {"content": "news\n"}})
-	c.contains(c.sync(1, "node001"), "the check of the group has failed: exit status 1: sesame")
+	c.contains(c.sync(1, "node001"), "with and without them", "the check of the group has failed: exit status 1: sesame")
 	c.luna("status", "--check") // a broken node condemns nothing
 	c.contains(c.sync(1, "*"), "node002: incomplete\n  note: the node has its old files back")
 	if out := c.luna("status") + c.luna("file", "diff", "-o", "json"); strings.Contains(out, "sesame") {
@@ -146,6 +150,9 @@ func brokenSSHD(c *cluster) {
 	c.draft(map[string]fields{"/etc/ssh/sshd_config": {"content": "UseDSN no\n"}})
 	c.contains(c.sync(1, "*"), "sshd would not start again")
 	c.equal(c.contents("/etc/ssh/sshd_config"), "UseDNS no UseDNS no UseDNS no")
+	if out := c.luna("status"); strings.Contains(out, "UseDSN") {
+		c.Errorf("the status quotes a file, which might be secret:\n%s", out)
+	}
 	c.luna("undo")
 
 	c.draft(map[string]fields{"/etc/ssh/sshd_config": {"content": "PermitRootLogin no\n"}})
@@ -169,9 +176,11 @@ func operatorSync(c *cluster) {
 	c.sync(0, asOperator...)
 	c.equal(c.contents("/etc/motd"), "later later later")
 	c.luna("group", "set", "compute", "check=echo sesame; false")
-	if out := c.sync(1, asOperator...); strings.Contains(out, "sesame") {
-		c.Errorf("an operator sees the output of the check:\n%s", out)
+	c.apply(map[string]fields{"node001:/etc/own": {"content": "x", "reload": "echo ses''ame; [ ! -e /etc/own ]"}})
+	if out := c.sync(1, asOperator...); strings.Contains(out, "sesame") || strings.Count(out, "exit status 1") < 2 {
+		c.Errorf("an operator must see the failures, but not their output:\n%s", out)
 	}
+	c.luna("file", "delete", "node001:/etc/own")
 	c.luna("group", "set", "compute", "check=")
 }
 
@@ -219,7 +228,7 @@ func hangingReload(c *cluster) {
 	c.luna("undo")
 }
 
-// renamedDraft promotes one name of a renamed file. Booting nodes must get the file under exactly one name.
+// renamedDraft promotes one name of a renamed file, and then lets the other name fail. Nodes must get the file under exactly one name.
 func renamedDraft(c *cluster) {
 	c.apply(map[string]fields{"/etc/first": {"content": "x"}})
 	c.luna("file", "rename", "/etc/first", "/etc/second")
@@ -227,6 +236,23 @@ func renamedDraft(c *cluster) {
 	c.luna("file", "promote", "/etc/first")
 	c.sync(0, "*", "--promoted")
 	c.equal(c.contents("/etc/first")+", "+c.contents("/etc/second"), "- - -, x x x")
+
+	c.luna("file", "rename", "/etc/second", "/etc/first")
+	c.luna("file", "set", "/etc/first", "reload=[ ! -e /etc/first ]")
+	c.sync(1, "*")
+	c.equal(c.sync(0, "*"), "node[001-003]: unchanged")
+	c.fails("has failed on node001", "file", "promote")
+	c.fails("only a draft", "file", "show", "/etc/first", "--promoted")
+	c.luna("file", "set", "/etc/first", "reload=")
+	c.sync(0, "*")
+	c.equal(c.contents("/etc/first")+", "+c.contents("/etc/second"), "x x x, - - -")
+}
+
+func newReloadCommand(c *cluster) {
+	c.luna("file", "set", "/etc/first", "reload=nosuchcommand")
+	c.contains(c.sync(1, "*"), "exit status 127")
+	c.luna("undo")
+	c.equal(c.sync(0, "*"), "node[001-003]: unchanged")
 }
 
 func secretDrafts(c *cluster) {
