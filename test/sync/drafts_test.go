@@ -182,6 +182,7 @@ func operatorSync(c *cluster) {
 	}
 	c.luna("file", "delete", "node001:/etc/own")
 	c.luna("group", "set", "compute", "check=")
+	c.sync(0, "*")
 }
 
 func killedSync(c *cluster) {
