@@ -44,7 +44,8 @@ func (r *rollout) readFailures(ctx context.Context, failed []*node) {
 func causeOf(n *node) string {
 	switch s := n.afterwards; {
 	case s.Change == inventory.ChangesFiles:
-		return "only the drafts of files were new to the node, and no other node gets them. Correct or undo them, and run `luna node redeploy " + n.Node + " --force`"
+		return "only the drafts of files were new to the node, and no other node gets them. `luna node redeploy " + n.Node +
+			" --force` returns it to the promoted files. Then correct or undo the drafts, and sync the node"
 	case s.Damaged:
 		return "the version was not new to the node, so suspect the changed settings. Every node that boots gets them until you correct them"
 	case n.api.State.Maintenance != "", s.Failure == "":
