@@ -175,8 +175,8 @@ func (c *cluster) checkTypo(ctx context.Context) {
 		update = "luna file set / site/files; luna node sync node001,login01"
 		works  = "site/configure-head; systemctl is-active slurmctld; ssh node001 systemctl is-active slurmd; ssh node001 cat /etc/slurm/slurm.conf | diff - /etc/slurm/slurm.conf"
 	)
-	c.run(ctx, "echo Banner /etc/debian_version >>site/files/etc/ssh/sshd_config.d/cluster.conf; cp -r site good; "+update)
-	c.run(ctx, "until ssh login01 true 2>&1 | grep -q '^[0-9]'; do sleep 1; done")
+	c.run(ctx, "cp -r site good; echo Banner /etc/debian_version >>site/files/etc/ssh/sshd_config.d/cluster.conf; "+update)
+	c.run(ctx, "until ssh login01 true 2>&1 | grep -q '^[0-9]'; do sleep 1; done; cp -r good/files site; "+update)
 	for _, typo := range []string{"$aProctrakType=x", "s,cons_tres,cons_tress,"} {
 		c.run(ctx, "cp -r good/files site; sed -i '"+typo+"' site/files/etc/slurm/slurm.conf.tmpl")
 		if out, err := c.try(ctx, update); err == nil {
