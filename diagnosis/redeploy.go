@@ -126,6 +126,7 @@ func (n *node) wasRejected(boot int) bool {
 func (n *node) hasProvenVersion(b inventory.Boot) bool {
 	check := n.lastFailure().Check
 	return history.Reached(b, plan.StageSuccess) && slices.ContainsFunc(n.site.Inventory.Proof(b.Version).Trials, func(t inventory.Trial) bool {
-		return t.BackAndHealthy && (t.SSH || !n.lacksSSH()) && (check == "" || slices.Contains(t.Checks, check))
+		coversSSH, coversCheck := t.SSH || !n.lacksSSH(), check == "" || slices.Contains(t.Checks, check)
+		return t.BackAndHealthy && coversSSH && coversCheck
 	})
 }
