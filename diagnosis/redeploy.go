@@ -59,7 +59,8 @@ func failedRedeployment(n *node) *match {
 	// In all other cases, a more exact finding has the changes.
 	looksWell := n.state.State == state.Booted || n.state.State == state.Up && !n.lacksSSH()
 	hasOtherCause := f.NoBoot || f.Change == inventory.ChangesFiles // the warning about the drafts names them
-	if isUnexplained := f.Check != "" || lacksSetup(n) == nil; looksWell && !hasOtherCause && isUnexplained {
+	isUnexplained := f.Check != "" || lacksSetup(n) == nil
+	if looksWell && !hasOtherCause && isUnexplained {
 		m.fields = softwareFields + " " + networkFields
 	}
 	return m
