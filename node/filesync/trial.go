@@ -104,7 +104,7 @@ func (t *trial) record(ctx context.Context) error {
 // last one that works.
 func (t *trial) attempt(interrupt context.Context, sh *shell, wanted, old plan.Setup) error {
 	sh.unitsBefore()
-	_, wasBroken := sh.call("test_sshd")
+	_, oldComplaint := sh.call("test_sshd")
 	t.message.Outcome = TrialFailed
 	options := optionsOf(sh, t.node, t.Request)
 	options.Due = lists.Set(lists.Map(t.drafts, func(d SetupDraft) string { return d.Path })) // only the command may be new
@@ -114,7 +114,7 @@ func (t *trial) attempt(interrupt context.Context, sh *shell, wanted, old plan.S
 		err = t.test(sh, applied)
 	}
 	if err == nil && !t.Request.AllowLockout {
-		err = t.testLogin(context.WithoutCancel(interrupt), sh, wasBroken == nil)
+		err = t.testLogin(context.WithoutCancel(interrupt), sh, oldComplaint == nil)
 	}
 	switch {
 	case err == nil && interrupt.Err() == nil:
